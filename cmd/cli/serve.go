@@ -58,6 +58,9 @@ Without --credentials or --plain, only localhost can connect. See docs/serving.m
 			if len(cfg.LogKeep) > 0 && cfg.LogRequests == "" {
 				return fault.Input(errors.New("--log-keep needs --log-requests DIR"))
 			}
+			if cfg.SplitBy != "" && len(cfg.Split) == 0 {
+				return fault.Input(errors.New("--split-by needs --split"))
+			}
 			if cfg.Events.Folder == "" && cfg.Events != intake.Defaults {
 				return fault.Input(errors.New("--events-redis, --events-flush, --events-max and --events-rate need --events FOLDER"))
 			}
@@ -101,18 +104,19 @@ Without --credentials or --plain, only localhost can connect. See docs/serving.m
 	cmd.Flags().StringArrayVar(&models, "model", nil, modelHelp+"; NAME=DIR sets the name that requests use (repeatable)")
 	cmd.Flags().BoolVar(&cfg.Wait, "wait", false, "wait for the first model of a store instead of failing; until then /readyz reports not ready")
 	cmd.Flags().StringVar(&cfg.Decimal, "decimal", "", "decimal separator of a csv or tsv catalog: . or ,")
-	cmd.Flags().StringArrayVar(&cfg.Catalog, "catalog", nil, "file, glob, folder or URL with the items that POST /v1/recommend chooses from; it is read again whenever it changes (repeatable)")
+	cmd.Flags().StringArrayVar(&cfg.Catalog, "catalog", nil, "file, glob, folder or URL with the items to recommend, or whose columns a request for scores may leave out; it is read again whenever it changes (repeatable)")
 	cmd.Flags().StringVar(&cfg.Events.Folder, "events", "", "take events at POST /v1/events, and keep them in this directory or URL, which servers and the follower share (docs/shop.md)")
 	cmd.Flags().StringVar(&cfg.Events.Redis, "events-redis", "", "also pass events to other servers at once, through Redis or Valkey at this URL; $"+intake.PasswordEnv+" may have its password")
 	cmd.Flags().DurationVar(&cfg.Events.Flush, "events-flush", intake.Defaults.Flush, "time between two files of events, which is what a crash can lose")
 	cmd.Flags().IntVar(&cfg.Events.Max, "events-max", intake.Defaults.Max, "how many events that the model lacks are kept in memory")
 	cmd.Flags().IntVar(&cfg.Events.Rate, "events-rate", intake.Defaults.Rate, "how many events are taken in a second")
-	cmd.Flags().StringSliceVar(&cfg.Split, "split", nil, "share the users of POST /v1/recommend among versions or labels, in percent, such as stable=90,current=10")
+	cmd.Flags().StringSliceVar(&cfg.Split, "split", nil, "share the users among versions or labels, in percent, such as stable=90,current=10 or ranker/stable=90,ranker/current=10")
+	cmd.Flags().StringVar(&cfg.SplitBy, "split-by", "", "with --split: the column with the user's id (default: that of the event log, or user)")
 	cmd.Flags().StringVar(&cfg.Listen, "listen", "127.0.0.1:8080", "address to listen on for HTTP")
 	cmd.Flags().StringVar(&cfg.GRPC, "grpc", "127.0.0.1:8081", "address to listen on for gRPC")
 	cmd.Flags().DurationVar(&cfg.Linger, "linger", 0, "at shutdown, report not ready but keep answering for this long, so that a load balancer can stop sending requests")
 	cmd.Flags().StringVar(&cfg.LogRequests, "log-requests", "", "write a sample of the requests and lists to this directory or URL as Parquet files, for use as training data")
-	cmd.Flags().Float64Var(&cfg.LogShare, "log-sample", 0.01, "with --log-requests: the fraction of requests to log, chosen at random")
+	cmd.Flags().Float64Var(&cfg.LogShare, "log-sample", 0.01, "with --log-requests: the fraction of requests to log")
 	cmd.Flags().StringSliceVar(&cfg.LogKeep, "log-keep", nil, "with --log-requests: also log this column, which the model does not read, such as an impression id (repeatable)")
 	cmd.Flags().StringVar(&cfg.TableCache, "table-cache", "", "map the embedding tables from files in this directory on a local disk, so that they need not fit into memory; servers may share it")
 	cmd.Flags().IntVar(&cfg.Versions, "versions", 1, "how many recent versions of a model store to serve; labelled versions are always served")

@@ -88,6 +88,7 @@ type Serve struct {
 	EventsRedis    string   `json:"events_redis,omitempty"`
 	EventsFlush    int      `json:"events_flush_seconds,omitempty"`
 	Split          []string `json:"split,omitempty"`
+	SplitBy        string   `json:"split_by,omitempty"`
 	LogRequests    string   `json:"log_requests,omitempty"`
 	LogSample      float64  `json:"log_sample,omitempty"`
 }
@@ -148,11 +149,12 @@ var resourceRules = map[string]rule{
 	"spec.launch.serve.table_cache_size":     means("Keeps the embedding tables on the node's disk, and requests this many GiB of it.").in(0, amountMax).byDefault("they are in memory"),
 	"spec.launch.serve.plain":                means("Serves without TLS and authentication, for use behind an ingress or a service mesh."),
 	"spec.launch.serve.allow_namespace":      means("Other namespaces whose pods may send requests."),
-	"spec.launch.serve.catalog":              means("The URL of the items that a recommender chooses from. It is read again when it changes."),
+	"spec.launch.serve.catalog":              means("The URL of [the catalog of items](shop.md#the-catalog). It is read again when it changes."),
 	"spec.launch.serve.events":               means("The URL of the folder in which the servers keep the [events](shop.md) that they are sent."),
 	"spec.launch.serve.events_redis":         means("The URL of a Redis or Valkey server that passes events among the servers at once."),
 	"spec.launch.serve.events_flush_seconds": means("The time between two files of events or lists.").in(0, 3600).byDefault("`5`"),
 	"spec.launch.serve.split":                means("[Shares the users](shop.md#comparing-versions) among labels or versions, such as `[stable=90, current=10]`."),
+	"spec.launch.serve.split_by":             means("The column with the user's id, for `split`."),
 	"spec.launch.serve.log_requests":         means("The URL to which the servers write a sample of the requests and lists."),
 	"spec.launch.serve.log_sample":           means("The share of the requests that is logged.").in(0, 1).byDefault("`0.01`"),
 	"spec.launch.suspend":                    means("Has the operator stop the workers. The parameter servers keep what was trained."),

@@ -18,13 +18,14 @@ type Serving struct {
 	Image string
 	// Model is the place of the model: a URL, or with Claim a path below /models.
 	Model string
-	// Catalog is the place of the items of a retrieval model, likewise; empty: none.
+	// Catalog is the place of the items, likewise; empty: none.
 	Catalog string
 	// Events is the URL of the folder for the events that the servers are sent, and EventsRedis that of a Redis server; empty: none.
 	Events, EventsRedis string
-	// EventsFlush, Split, LogRequests and LogSample are those flags of fathom serve, unless they are zero. The log needs a URL.
+	// EventsFlush, Split, SplitBy, LogRequests and LogSample are those flags of fathom serve, unless they are zero. The log needs a URL.
 	EventsFlush time.Duration
 	Split       []string
+	SplitBy     string
 	LogRequests string
 	LogSample   float64
 	// Wait lets servers wait for the first model of a store.
@@ -145,6 +146,8 @@ func (s Serving) validate() error {
 		return fmt.Errorf("%w: the share of the logged requests must be above 0 and at most 1, and needs a place for the log", ErrOptions)
 	case len(s.Split) > 0 && !wholeSplit(s.Split):
 		return fmt.Errorf("%w: split %q: want versions with percentages that add up to 100, such as stable=90,current=10", ErrOptions, s.Split)
+	case s.SplitBy != "" && len(s.Split) == 0:
+		return fmt.Errorf("%w: the user's column is only for a split", ErrOptions)
 	case s.Least < 1 || s.Most < s.Least:
 		return fmt.Errorf("%w: %d to %d servers", ErrOptions, s.Least, s.Most)
 	case s.TableCache < 0:
@@ -207,7 +210,7 @@ func (r render) servingPod(s Serving) *pod {
 	args := []string{"serve", "--name", r.name(compServe), "--model", s.Name + "=" + strings.ReplaceAll(s.Model, "$", "$$"),
 		"--listen", fmt.Sprintf(":%d", httpPort), "--grpc", fmt.Sprintf(":%d", grpcPort)}
 	for _, flag := range [][2]string{{"--catalog", s.Catalog}, {"--events", s.Events}, {"--events-redis", s.EventsRedis},
-		{"--split", strings.Join(s.Split, ",")}, {"--log-requests", s.LogRequests}} {
+		{"--split", strings.Join(s.Split, ",")}, {"--split-by", s.SplitBy}, {"--log-requests", s.LogRequests}} {
 		if flag[1] != "" {
 			args = append(args, flag[0], strings.ReplaceAll(flag[1], "$", "$$"))
 		}

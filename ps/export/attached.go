@@ -41,15 +41,18 @@ func (a *About) attach(ctx context.Context, dir, from string) error {
 	return nil
 }
 
-// openAttached compares the Attached files with their checksums.
-func (a *Artifact) openAttached() error {
+// openAttached compares the Attached files with their checksums. With lazily, that is left to those who read them, as Load does.
+func (a *Artifact) openAttached(lazily bool) error {
 	for _, file := range a.Manifest.Attached {
+		a.Manifest.AttachedAt = a.dir
+		if lazily {
+			continue
+		}
 		f, err := verify(a.fence, a.dir, file)
 		if err != nil {
 			return err
 		}
 		f.Close() // read only
-		a.Manifest.AttachedAt = a.dir
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func open(fence *bucket.Fence, dir string, other *Artifact, lazily bool) (a *Art
 	if a.dense, err = parseTensors(text, m.Tensors); err != nil {
 		return a, fmt.Errorf("%s: %w", m.Dense.Name, err)
 	}
-	return a, a.openAttached()
+	return a, a.openAttached(lazily)
 }
 
 // makeTables adds the tables, without their files.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"math"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -33,9 +34,10 @@ type Catalog struct {
 	// Columns names those that were read. The first has the ids.
 	Columns []string
 
-	data   job.Data
-	values *Values
-	ids    IDs
+	data    job.Data
+	values  *Values
+	reading reading
+	ids     IDs
 	// text has all cells, row by row, and starts says where each begins. The garbage collector need not scan these.
 	text   []byte
 	starts []int
@@ -54,8 +56,42 @@ func ListCatalog(ctx context.Context, d job.Data) (*Catalog, error) {
 	return readCatalog(ctx, d, true, false)
 }
 
+// reading is what the cells and the Places of a catalog depend on, besides its files.
+type reading struct {
+	Rules                                        int
+	Format, Delimiter, Quotes, Decimal, Encoding string
+	Header                                       *bool
+	Missing, Columns, Unpacked                   []string
+	ID                                           job.Field
+}
+
+func readingOf(d job.Data) reading {
+	r := reading{Rules: d.Rules, Format: d.Format, Delimiter: d.Delimiter, Quotes: d.Quotes, Decimal: d.Decimal, Encoding: d.Encoding,
+		Header: d.Header, Missing: d.Missing, Columns: d.TowerColumns(true), ID: d.Fields[d.ItemID()]}
+	for _, f := range d.Fields {
+		if f.Key+f.Weights != "" {
+			r.Unpacked = append(r.Unpacked, f.Column)
+		}
+	}
+	return r
+}
+
+// Again is ListCatalog for the files that it has read for another model. If both read them alike, they share the memory.
+func (c *Catalog) Again(ctx context.Context, d job.Data) (_ *Catalog, err error) {
+	if !reflect.DeepEqual(c.reading, readingOf(d)) {
+		return ListCatalog(ctx, d)
+	}
+	next := *c
+	next.data.Fields = d.Fields
+	next.data.Dense = d.Dense
+	next.data.Tasks = d.Tasks
+	next.data.DateOrder = d.DateOrder
+	next.values, err = NewValues(d)
+	return &next, err
+}
+
 func readCatalog(ctx context.Context, d job.Data, all, pieces bool) (*Catalog, error) {
-	c := &Catalog{starts: []int{0}, ids: IDsOf(d)}
+	c := &Catalog{starts: []int{0}, ids: IDsOf(d), reading: readingOf(d)}
 	err := c.read(ctx, d, all)
 	if err == nil {
 		c.values, err = NewValues(d)
@@ -102,11 +138,21 @@ func (c *Catalog) read(ctx context.Context, d job.Data, all bool) (err error) {
 			return err
 		}
 		for _, cell := range row {
-			c.text = append(c.text, cell...)
-			c.starts = append(c.starts, len(c.text))
+			c.text = append(doubled(c.text, len(cell)), cell...)
+			c.starts = append(doubled(c.starts, 1), len(c.text))
 		}
 	}
+	c.text = slices.Clone(c.text) // without the spare room
+	c.starts = slices.Clone(c.starts)
 	return nil
+}
+
+// doubled makes room for more elements. Left to append, a large slice would be copied five times over.
+func doubled[T any](s []T, more int) []T {
+	if len(s)+more <= cap(s) {
+		return s
+	}
+	return append(make([]T, 0, 2*len(s)+more), s...)
 }
 
 // isUTF8 reports whether a catalog is clearly UTF-8, whatever the encoding of the other data is. Reading it reports any errors.
@@ -127,21 +173,37 @@ func isUTF8(ctx context.Context, in *place.Files, d job.Data) bool {
 
 // Batch encodes some items.
 func (c *Catalog) Batch(items []int) (*Records, error) {
-	return c.batch(items, c.data.TowerColumns(true))
+	r := new(Records)
+	return r, c.batch(r, c.values.Another(), items, c.data.TowerColumns(true))
 }
 
-func (c *Catalog) batch(items []int, columns []string) (*Records, error) {
+// EachBatch encodes many items in pieces, whose records are valid only during the call of use.
+func (c *Catalog) EachBatch(items []int, use func(piece []int, r *Records) error) error {
+	columns := c.data.TowerColumns(true)
 	values, r := c.values.Another(), new(Records)
+	for piece := range slices.Chunk(items, CatalogPiece) {
+		if err := c.batch(r, values, piece, columns); err != nil {
+			return fmt.Errorf("the catalog: %w", err)
+		}
+		if err := use(piece, r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Catalog) batch(r *Records, values *Values, items []int, columns []string) error {
+	values.Reset()
 	for _, name := range columns {
 		to, from := values.Column([]byte(name)), c.Column(name)
 		for _, item := range items {
 			if err := c.Add(values, to, item, from); err != nil {
-				return nil, err
+				return err
 			}
 		}
 	}
 	values.Take(r, len(items))
-	return r, nil
+	return nil
 }
 
 // encode fills in the Places, and perhaps the Pieces.
@@ -155,13 +217,14 @@ func (c *Catalog) encode(pieces bool) error {
 	}
 	missing := shard.NewHasher(c.data.Fields[id].KeyName()).Missing()
 	c.Places = make(map[shard.Key]int32, c.Len())
+	values := c.values.Another()
+	r := new(Records)
 	for lo := 0; lo < c.Len(); lo += CatalogPiece {
 		items := make([]int, min(CatalogPiece, c.Len()-lo))
 		for i := range items {
 			items[i] = lo + i
 		}
-		r, err := c.batch(items, columns)
-		if err != nil {
+		if err := c.batch(r, values, items, columns); err != nil {
 			return err
 		}
 		for i := range items {
@@ -177,6 +240,8 @@ func (c *Catalog) encode(pieces bool) error {
 		if pieces {
 			r.Keys = slices.Clip(r.Keys)
 			c.Pieces = append(c.Pieces, new(block.Batch(r.Batch)))
+			values = c.values.Another()
+			r = new(Records) // the piece keeps their memory
 		}
 	}
 	return nil
@@ -210,6 +275,17 @@ func (c *Catalog) Column(name string) int {
 func (c *Catalog) Cell(item, column int) string {
 	at := item*len(c.Columns) + column
 	return cells.UnsafeString(c.text[c.starts[at]:c.starts[at+1]])
+}
+
+// WithPoint is Cell, but gives a number with a decimal comma a point. An id stays as it is.
+func (c *Catalog) WithPoint(item, column int) string {
+	cell := c.Cell(item, column)
+	if c.data.Decimal == "," && column > 0 {
+		if number, ok := DecimalPoint(cell); ok {
+			return number
+		}
+	}
+	return cell
 }
 
 // Add adds a cell to a column of v.

@@ -80,7 +80,7 @@ func (v *Values) entries(f *schema.Field, items []Value, weights []float64) (all
 func (v *Values) addEntries(column int, items []Value, weights []float64) error {
 	entries := v.entries(v.unpacker(column), items, weights)
 	v.noteUnread(column, entries)
-	if v.sent != nil {
+	if v.keeps(column) {
 		v.keepEntries(column, entries)
 	}
 	for _, i := range v.readers[column] {

@@ -130,7 +130,7 @@ func (v *Values) Add(column int, x Value) error {
 	if v.Unpacks(column) {
 		return v.addEntries(column, []Value{x}, nil)
 	}
-	if v.sent != nil {
+	if v.keeps(column) {
 		v.keep(column, x)
 	}
 	v.addDense(column, x)
@@ -166,7 +166,7 @@ func (v *Values) AddList(column int, items []Value, weights []float64) error {
 	if v.Unpacks(column) {
 		return v.addEntries(column, items, weights)
 	}
-	if v.sent != nil {
+	if v.keeps(column) {
 		shape := sentList
 		if weights != nil {
 			shape = sentWeighted

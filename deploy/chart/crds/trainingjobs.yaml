@@ -1766,8 +1766,8 @@ spec:
                           type: string
                         type: array
                       catalog:
-                        description: The URL of the items that a recommender chooses
-                          from. It is read again when it changes.
+                        description: The URL of the catalog of items. It is read again
+                          when it changes.
                         type: string
                       cpu:
                         description: The CPU request of an inference server, in thousandths
@@ -1823,6 +1823,9 @@ spec:
                         items:
                           type: string
                         type: array
+                      split_by:
+                        description: The column with the user's id, for `split`.
+                        type: string
                       table_cache_size:
                         description: Keeps the embedding tables on the node's disk,
                           and requests this many GiB of it.

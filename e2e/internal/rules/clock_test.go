@@ -59,7 +59,7 @@ var wallClock = map[string]string{
 	"worker/dataset/internal/spelling/parts.go": "times in the data, never the present one",
 	"proto/identity/source.go":                  "when a certificate ends, shown",
 	"cmd/internal/inference/intake/":            "the time of an event that has none, and which events are too new or old to keep; a wrong clock misdates events as a client's would",
-	"cmd/internal/inference/serve/shown.go":     "when a list was shown, in its log",
+	"cmd/internal/inference/serve/shownfile.go": "when a list was shown, in its log",
 	"worker/dataset/catalog.go":                 "times in the data",
 	"worker/dataset/eventfile.go":               "times in the data",
 	"worker/internal/events/span.go":            "times in the data",

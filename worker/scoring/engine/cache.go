@@ -22,13 +22,10 @@ var ErrDamaged = mapped.ErrDamaged
 // OpenCached is Open, but maps the tables from files in a directory, so that they need not fit into memory. It builds the
 // files that are missing. With an empty dir, it is Open.
 func OpenCached(ctx context.Context, location, dir string, log *slog.Logger) (*Model, error) {
-	if dir == "" {
-		return Open(ctx, location)
-	}
-	return openCached(ctx, location, mapped.Dir{Path: dir, Log: log}, nil)
+	return Loader{Cache: dir, Log: log}.Open(ctx, location)
 }
 
-func openCached(ctx context.Context, location string, dir mapped.Dir, before *tables) (*Model, error) {
+func (l Loader) openCached(ctx context.Context, location string, dir mapped.Dir, before *tables) (*Model, error) {
 	c := &cache{dir: dir, closed: make(chan struct{})}
 	var all *artifact.Models
 	err := c.guard(func() (err error) {
@@ -38,7 +35,7 @@ func openCached(ctx context.Context, location string, dir mapped.Dir, before *ta
 	if err != nil {
 		return nil, errors.Join(err, c.close())
 	}
-	m, err := newModel(ctx, location, all, before, c)
+	m, err := l.newModel(ctx, location, all, before, c)
 	if err == nil {
 		c.tending.Go(c.tend)
 	}

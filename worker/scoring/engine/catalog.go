@@ -3,11 +3,9 @@ package engine
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -36,51 +34,11 @@ func (m *Model) Retrieves() error {
 	return nil
 }
 
-// CatalogText says how a catalog of text is written. What is empty is as in training, or as the file tells.
-type CatalogText struct{ Delimiter, Quotes, Decimal, Encoding string }
-
-// LoadCatalog sets Catalog, which without files is that of the artifact. Call it before the first request.
-func (m *Model) LoadCatalog(ctx context.Context, root string, files []string, text CatalogText) (err error) {
-	if err := m.Retrieves(); err != nil {
-		return err
+// IndexLike builds the indexes that requests have needed of the catalog of an earlier version, so that none waits for them.
+func (m *Model) IndexLike(earlier *Model) {
+	if c := m.CurrentCatalog(); c != nil {
+		c.indexLike(earlier.CurrentCatalog())
 	}
-	items := m.own
-	switch {
-	case len(files) > 0:
-		if items, err = m.listCatalog(ctx, root, files, text); err != nil {
-			return err
-		}
-	case items == nil:
-		m.Catalog = nil
-		return fault.Input(errors.New("only the model of an event log has its own items: name them with --catalog FILE"))
-	case m.Catalog != nil && m.Catalog.Catalog == items:
-		return nil
-	}
-	c, err := m.newCatalog(ctx, items)
-	if err == nil {
-		m.Catalog = c
-	}
-	return err
-}
-
-// ReplaceCatalog is LoadCatalog while requests run. It must not be called by two goroutines at once, and for the first time
-// before any request: from then on, Catalog is nil and CurrentCatalog has the items. After an error, the old ones stay.
-func (m *Model) ReplaceCatalog(ctx context.Context, files []string, text CatalogText) error {
-	items, err := m.listCatalog(ctx, "", files, text)
-	if err != nil {
-		return err
-	}
-	c, err := m.newCatalog(ctx, items)
-	if err != nil {
-		return err
-	}
-	if old := m.replaced.Load(); old == nil {
-		m.Catalog = nil
-	} else if c.Warning() != "" && old.Warning() == "" {
-		return fault.Input(errors.New(c.Warning()))
-	}
-	m.replaced.Store(c)
-	return nil
 }
 
 // CurrentCatalog returns the one of a request that begins now, or nil.
@@ -89,23 +47,6 @@ func (m *Model) CurrentCatalog() *Catalog { return cmp.Or(m.replaced.Load(), m.C
 // Catalog returns the one that was current when the request began, or nil.
 func (r *Request) Catalog() *Catalog { return r.catalog }
 
-func (m *Model) listCatalog(ctx context.Context, root string, files []string, text CatalogText) (*dataset.Catalog, error) {
-	if err := m.Retrieves(); err != nil {
-		return nil, err
-	}
-	d := m.Data
-	d.Root, d.Catalog, d.Test, d.Encoding = root, files, files, cmp.Or(text.Encoding, d.Encoding)
-	if text.Delimiter != "" { // it is only the first one that Fit tries
-		d.Format, d.Delimiter = job.FormatCSV, text.Delimiter
-	}
-	// Fit forgets these settings if the format is not that of training. ListCatalog reports its errors.
-	if fitted, err := dataset.Fit(ctx, d); err == nil {
-		d = fitted
-	}
-	d.Quotes, d.Decimal = cmp.Or(text.Quotes, d.Quotes), cmp.Or(text.Decimal, d.Decimal)
-	return dataset.ListCatalog(ctx, d)
-}
-
 func (m *Model) newCatalog(ctx context.Context, items *dataset.Catalog) (*Catalog, error) {
 	vectors, err := m.vectorsOf(ctx, items)
 	if err != nil {
@@ -113,6 +54,7 @@ func (m *Model) newCatalog(ctx context.Context, items *dataset.Catalog) (*Catalo
 	}
 	c := &Catalog{Catalog: items, index: nearest.New(vectors, m.Head.Logits/2), all: nearest.AllOf(items.Len()), fresh: nearest.NoneOf(items.Len())}
 	c.indexColumns()
+	c.indexLike(m.CurrentCatalog())
 	if m.Data.Events != nil {
 		c.blender = blend.New(m.Data, m.log.counts, c.index, func(place int) string { return c.Cell(place, 0) })
 	}
@@ -145,16 +87,9 @@ func (m *Model) vectorsOf(ctx context.Context, items *dataset.Catalog) ([]float3
 			}
 		}
 	}
-	for some := range slices.Chunk(slices.Collect(changed.All()), dataset.CatalogPiece) {
-		records, err := items.Batch(some)
-		if err != nil {
-			return nil, fmt.Errorf("the catalog: %w", err)
-		}
-		if err := m.itemTower(ctx, records, func(i int, vector []float32) { copy(vectors[some[i]*width:], vector) }); err != nil {
-			return nil, err
-		}
-	}
-	return vectors, nil
+	return vectors, items.EachBatch(slices.Collect(changed.All()), func(some []int, records *dataset.Records) error {
+		return m.itemTower(ctx, records, func(i int, vector []float32) { copy(vectors[some[i]*width:], vector) })
+	})
 }
 
 // itemTower calls use with the item's vector of each record. It waits for a scorer even if many requests do.

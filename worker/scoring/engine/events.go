@@ -46,7 +46,7 @@ func (l *eventLog) close() error {
 }
 
 // loadEvents loads the counts, the histories and the catalog of the artifact.
-func (m *Model) loadEvents(ctx context.Context, j *job.Job) (err error) {
+func (m *Model) loadEvents(ctx context.Context, j *job.Job, how Loader) (err error) {
 	l, about := &m.log, &m.artifact.Manifest.About
 	l.ids, l.towerEvents = dataset.IDsOf(m.Data), events.TowerEvents(j)
 	if j.Spec.From != nil {
@@ -64,9 +64,9 @@ func (m *Model) loadEvents(ctx context.Context, j *job.Job) (err error) {
 		l.about, err = events.LoadAbout(ctx, about)
 	}
 	if err == nil {
-		m.own, err = dataset.ListCatalog(ctx, m.Data.Records(about.AttachedAt))
+		m.own, err = m.ownItems(ctx, how.Before)
 	}
-	if err == nil {
+	if err == nil && !how.Listed {
 		m.Catalog, err = m.newCatalog(ctx, m.own)
 	}
 	return err
@@ -89,6 +89,8 @@ type User struct {
 	history events.History
 	numbers []int32
 	all     []numbered
+	// searches are those of the blend for the user's list.
+	searches []blendSearch
 }
 
 // Event is one with its time, in microseconds since 1970.
@@ -105,6 +107,9 @@ type numbered struct {
 
 // History returns the items that the user has chosen, oldest first, once AddUser has merged them.
 func (u *User) History() []string { return u.history.Items }
+
+// HistoryActions returns the actions of History.
+func (u *User) HistoryActions() []string { return u.history.Actions }
 
 // UserOf reads a user from the columns that a record has. column returns the values of one, and whether it is there.
 func (m *Model) UserOf(column func(name string) ([]string, bool, error)) (*User, error) {
@@ -293,11 +298,12 @@ func (m *Model) Supplies(column string) bool {
 	return m.Data.Events != nil && slices.Contains([]string{m.Data.Events.User, job.HistoryItems, job.HistoryActions}, column)
 }
 
-// Describe gives a ranker the id and the whole history of a user of the model, unless that is nil.
+// Describe gives a ranker the id, the whole history and the candidates of a user of the model, unless that is nil.
 func (u *User) Describe(m *Model, ranker *Request) error {
 	if u == nil {
 		return nil
 	}
+	ranker.ranked = u
 	if id := slices.Index(ranker.Columns(), m.Data.Events.User); id >= 0 {
 		if err := ranker.Add(id, dataset.Text([]byte(u.ID))); err != nil {
 			return err

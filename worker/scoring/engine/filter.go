@@ -1,94 +1,119 @@
 package engine
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"sort"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/worker/internal/nearest"
+	"github.com/fathom-train/fathom/worker/internal/radix"
 )
 
-// columnIndex finds the items of a catalog by one column. Each half is built when a request first needs it.
+// columnIndex finds the items of a catalog by one column, as values and as amounts.
 type columnIndex struct {
-	keys    func(to []uint64, item int) []uint64
-	values  func() sortedBy[uint64]
-	amounts func() sortedBy[float64]
+	keys            func(to []uint64, item int) []uint64
+	values, amounts *lazyIndex
 }
 
-type entry[K cmp.Ordered] struct {
-	key   K
-	place int32
+// lazyIndex is built when a request first needs it, or before a catalog replaces one that had it.
+type lazyIndex struct {
+	get    func() sortedBy
+	needed atomic.Bool
+}
+
+func newLazyIndex(entries func() sortedBy) *lazyIndex {
+	x := new(lazyIndex)
+	x.get = sync.OnceValue(func() sortedBy {
+		x.needed.Store(true)
+		all := entries()
+		radix.Sort(all)
+		return all
+	})
+	return x
 }
 
 // sortedBy has places in the order of their keys.
-type sortedBy[K cmp.Ordered] []entry[K]
-
-func (s sortedBy[K]) sorted() sortedBy[K] {
-	slices.SortFunc(s, func(a, b entry[K]) int { return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.place, b.place)) })
-	return s
-}
+type sortedBy []radix.Entry
 
 // bounds returns where the entries with a key begin and end.
-func (s sortedBy[K]) bounds(key K) (from, to int) {
-	return sort.Search(len(s), func(i int) bool { return s[i].key >= key }), sort.Search(len(s), func(i int) bool { return s[i].key > key })
+func (s sortedBy) bounds(key uint64) (from, to int) {
+	return sort.Search(len(s), func(i int) bool { return s[i].Key >= key }), sort.Search(len(s), func(i int) bool { return s[i].Key > key })
 }
 
-func (s sortedBy[K]) with(key K) sortedBy[K] {
+func (s sortedBy) with(key uint64) sortedBy {
 	from, to := s.bounds(key)
 	return s[from:to]
 }
 
-func (s sortedBy[K]) addTo(set nearest.Set) nearest.Set {
+func (s sortedBy) addTo(set nearest.Set) nearest.Set {
 	for _, e := range s {
-		set.Add(int(e.place))
+		set.Add(int(e.Place))
 	}
 	return set
 }
 
-func (s sortedBy[K]) removeFrom(set nearest.Set) {
+func (s sortedBy) removeFrom(set nearest.Set) {
 	for _, e := range s {
-		set.Remove(int(e.place))
+		set.Remove(int(e.Place))
 	}
 }
 
 func (c *Catalog) indexColumns() {
 	for column := range c.Columns {
 		x := columnIndex{keys: c.Keys(column)}
-		x.values = sync.OnceValue(func() sortedBy[uint64] {
-			all, keys := make(sortedBy[uint64], 0, c.Len()), []uint64(nil)
+		x.values = newLazyIndex(func() sortedBy {
+			all := make(sortedBy, 0, c.Len())
+			keys := []uint64(nil)
 			for place := range c.Len() {
 				keys = x.keys(keys[:0], place)
 				for _, key := range keys {
-					all = append(all, entry[uint64]{key, int32(place)})
+					all = append(all, radix.Entry{Key: key, Place: int32(place)})
 				}
 			}
-			return all.sorted()
+			return all
 		})
-		x.amounts = sync.OnceValue(func() (all sortedBy[float64]) {
+		x.amounts = newLazyIndex(func() sortedBy {
+			all := make(sortedBy, 0, c.Len())
 			for place := range c.Len() {
 				if amount, ok := c.Amount(c.Cell(place, column)); ok {
-					all = append(all, entry[float64]{amount, int32(place)})
+					all = append(all, radix.Entry{Key: radix.Of64(amount), Place: int32(place)})
 				}
 			}
-			return all.sorted()
+			return all
 		})
 		c.columns = append(c.columns, x)
 	}
 	c.Place = func(id string) (int, bool) {
 		if found := c.having(0, id); len(found) > 0 {
-			return int(found[0].place), true
+			return int(found[0].Place), true
 		}
 		return 0, false
 	}
 }
 
-func (c *Catalog) having(column int, value string) sortedBy[uint64] {
-	return c.columns[column].values().with(c.Key(column, value))
+// indexLike builds the indexes that requests have needed of an earlier catalog, which may be nil.
+func (c *Catalog) indexLike(earlier *Catalog) {
+	if earlier == nil {
+		return
+	}
+	for i, name := range earlier.Columns {
+		column := c.Column(name)
+		if column >= 0 && earlier.columns[i].values.needed.Load() {
+			c.columns[column].values.get()
+		}
+		if column >= 0 && earlier.columns[i].amounts.needed.Load() {
+			c.columns[column].amounts.get()
+		}
+	}
+}
+
+func (c *Catalog) having(column int, value string) sortedBy {
+	return c.columns[column].values.get().with(c.Key(column, value))
 }
 
 // signs begin the conditions of a filter. The last one makes a plain value of what looks like a condition.
@@ -141,15 +166,15 @@ func (c *Catalog) condition(column int, text string) (sign, value string) {
 }
 
 // within returns the items that pass a comparison. One without a number in the column passes none.
-func (c *Catalog) within(column int, sign, value string) (sortedBy[float64], error) {
+func (c *Catalog) within(column int, sign, value string) (sortedBy, error) {
 	bound, ok := c.Amount(value)
 	if !ok {
 		return nil, fmt.Errorf("%.40q is no number or date; to compare with the whole text, put = before it", value)
 	}
-	all := c.columns[column].amounts()
+	all := c.columns[column].amounts.get()
 	if len(all) == 0 {
 		return nil, fmt.Errorf("the column has no numbers or dates, but values such as %.40q", c.Cell(0, column))
 	}
-	from, to := all.bounds(bound)
-	return map[string]sortedBy[float64]{"<": all[:from], "<=": all[:to], ">=": all[from:], ">": all[to:]}[sign], nil
+	from, to := all.bounds(radix.Of64(bound))
+	return map[string]sortedBy{"<": all[:from], "<=": all[:to], ">=": all[from:], ">": all[to:]}[sign], nil
 }

@@ -58,38 +58,15 @@ type Model struct {
 }
 
 // Open loads and checks the model that a location stands for (see artifact.Resolve).
-func Open(ctx context.Context, location string) (*Model, error) {
-	all, err := artifact.OpenLazily(ctx, location) // loading verifies every row
-	if err != nil {
-		return nil, err
-	}
-	return newModel(ctx, location, all, nil, nil)
-}
+func Open(ctx context.Context, location string) (*Model, error) { return Loader{}.Open(ctx, location) }
 
 // Next loads the model at a location by applying its delta to this model. See export.OpenNext.
 func (m *Model) Next(ctx context.Context, location string) (*Model, error) {
-	if m.cache != nil { // it keeps no copy of the artifact to which a delta could be applied
-		if next, err := export.ManifestAt(ctx, location); err != nil || !next.Incremental() {
-			return nil, export.ErrNoChanges // opening it as a whole shows what is wrong
-		}
-		return openCached(ctx, location, m.cache.dir, m.tables[0])
-	}
-	if next, err := export.ReadManifest(location); err == nil && !next.Incremental() || errors.Is(err, export.ErrEnsemble) {
-		return nil, export.ErrNoChanges // a whole model on this machine needs no copy
-	}
-	a, err := export.OpenNext(ctx, location, m.artifact)
-	if err != nil {
-		return nil, err
-	}
-	j, err := artifact.ScoringJobOf(a)
-	if err != nil {
-		return nil, errors.Join(err, a.Close())
-	}
-	return newModel(ctx, location, artifact.Single(a, j), m.tables[0], nil)
+	return Loader{Before: m}.Next(ctx, location)
 }
 
 // newModel loads a single model or an ensemble, and takes over its artifacts and its cache.
-func newModel(ctx context.Context, location string, all *artifact.Models, before *tables, c *cache) (*Model, error) {
+func (l Loader) newModel(ctx context.Context, location string, all *artifact.Models, before *tables, c *cache) (*Model, error) {
 	a, j := all.Members[0].Artifact, all.Members[0].Job
 	m := &Model{Hash: all.Hash, Step: a.Manifest.Step, Name: all.Name, Head: j.Head(), Data: j.Spec.Data, members: all, artifact: a, cache: c}
 	m.users.Store(1)
@@ -98,7 +75,7 @@ func newModel(ctx context.Context, location string, all *artifact.Models, before
 		err = m.prepareRequests(j)
 	}
 	if err == nil && m.Data.Events != nil {
-		err = m.loadEvents(ctx, j)
+		err = m.loadEvents(ctx, j, l)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("model %s: %w", location, err), m.Close())
@@ -167,7 +144,10 @@ func (m *Model) prepareRequests(j *job.Job) (err error) {
 }
 
 // Accept lets requests have columns that the model does not read, so that they can be logged. Call it before the first request.
-func (m *Model) Accept(columns []string) { m.values = m.values.WithExtra(columns) }
+func (m *Model) Accept(columns []string) {
+	m.values = m.values.WithExtra(columns)
+	m.requests = sync.Pool{New: m.requests.New} // Try has left some with the columns before
+}
 
 // Close releases a reference. The model is freed when its last request is done.
 func (m *Model) Close() error {

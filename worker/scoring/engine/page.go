@@ -13,8 +13,8 @@ import (
 // makes one page after the other from a pool, which it refills as needed. So pages of one length never overlap and skip nothing.
 type pager struct {
 	*rules
-	model  *Model
-	record int
+	request *Request
+	record  int
 	// find returns the best k of some items, and explore new ones for the places of a page.
 	find    func(among nearest.Set, k int) []Hit
 	explore func(among nearest.Set) []int
@@ -71,6 +71,9 @@ func (p *pager) fill(ctx context.Context, hits []Hit, among nearest.Set, k int) 
 			}
 		}
 	}
+	if p.record == 0 {
+		p.request.retrieved = append(p.request.retrieved, hits...)
+	}
 	if p.Ranker != nil {
 		if hits, err = p.Ranker(p.record, hits); err != nil {
 			return err
@@ -90,11 +93,11 @@ func sortHits(hits []Hit) {
 
 // search holds a scorer, so that it queues like other work.
 func (p *pager) search(ctx context.Context, among nearest.Set, k int) ([]Hit, error) {
-	s, err := p.model.scorer(ctx)
+	s, err := p.request.model.scorer(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { p.model.scorers <- s }()
+	defer func() { p.request.model.scorers <- s }()
 	return p.find(among, k), ctx.Err()
 }
 
@@ -169,7 +172,7 @@ func (p *pager) open(items nearest.Set) nearest.Set {
 	for _, l := range p.limits {
 		for v, n := range p.used {
 			if v.column == l.column && v.key != 0 && n >= l.most {
-				p.catalog.columns[l.column].values().with(v.key).removeFrom(items)
+				p.catalog.columns[l.column].values.get().with(v.key).removeFrom(items)
 			}
 		}
 	}

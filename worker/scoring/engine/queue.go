@@ -21,6 +21,8 @@ var ErrBusy = errors.New("more requests come than can be answered: try again in 
 // Stages has the times at which a request arrived, was decoded, got a scorer, and was scored.
 type Stages struct {
 	Begun, Read, Taken, Scored time.Time
+	// Queued is how long it has waited before it was decoded.
+	Queued time.Duration
 }
 
 // scorer waits for a free scorer. Each model has its own, so a busy model does not fill the queue of another.

@@ -31,6 +31,10 @@ type Request struct {
 	scores  []float32
 	tally   tally
 	users   []*User // by record, if the model is of an event log
+	// retrieved has the candidates of the first record, before the ranker and the boosts.
+	retrieved []Hit
+	// ranked is the user whose candidates the request ranks, or nil.
+	ranked *User
 
 	scored chan error // receives the outcome when the request has been scored in a batch
 }
@@ -45,6 +49,8 @@ func (r *Request) Scores() []float32 { return r.scores }
 func (r *Request) Reset() {
 	r.Values.Reset()
 	r.users = nil
+	r.ranked = nil
+	r.retrieved = r.retrieved[:0]
 	r.N, r.Strict, r.Fault, r.Stages = 0, false, nil, Stages{Begun: time.Now()}
 }
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/compute/kernel"
-	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/internal/blend"
 	"github.com/fathom-train/fathom/worker/internal/nearest"
@@ -119,7 +118,7 @@ func (r *Request) pagerOf(w *rules, record int, q nearest.Query) pager {
 		q.Among = among
 		return r.catalog.search([]nearest.Query{q}, k, len(w.Like) > 0)[0]
 	}
-	return pager{rules: w, model: r.model, record: record, find: find, unit: r.model.Data.Retrieval().Temperature}
+	return pager{rules: w, request: r, record: record, find: find, unit: r.model.Data.Retrieval().Temperature}
 }
 
 // blend lets the pager of an event log's user explore, and find its items by the blend unless they are to be similar to others.
@@ -136,7 +135,12 @@ func (r *Request) blend(p *pager, u *User, vector []float32) {
 	if len(p.Like) == 0 {
 		p.unit, p.find = 1, func(among nearest.Set, k int) []Hit {
 			q.Among, q.K = among, k
-			return q.Order(b.Candidates(q), weights)
+			candidates := b.Candidates(q)
+			hits := q.Order(candidates, weights)
+			if p.Ranker != nil || p.record == 0 { // the lists of a whole file would keep much memory
+				u.searches = append(u.searches, blendSearch{candidates, slices.Clone(hits)})
+			}
+			return hits
 		}
 	}
 }
@@ -243,50 +247,4 @@ func (m *Model) StrangerWarning() string {
 		columns = append(columns, m.Data.Fields[field].Column)
 	}
 	return fmt.Sprintf("the model knows no item of the history: check how %s spells and separates the ids", strings.Join(columns, " or "))
-}
-
-// UserColumns lists those that the model reads and the catalog does not supply.
-func (m *Model) UserColumns(c *Catalog) []string {
-	return slices.DeleteFunc(m.Data.TowerColumns(false), func(name string) bool { return m.Head.Retrieval == nil && c.Column(name) >= 0 })
-}
-
-// Rank scores items for the user whose values the request has, and returns the best.
-func (r *Request) Rank(ctx context.Context, c *Catalog, hits []Hit, q Query) ([]Hit, error) {
-	outputs := r.model.Head.Columns()
-	output := slices.Index(outputs, cmp.Or(q.Output, outputs[0]))
-	if output < 0 {
-		return nil, fault.Input(fmt.Errorf("model %s has no output %.80q, but %s", r.model.Name, q.Output, strings.Join(outputs, ", ")))
-	}
-	if err := r.addItems(c, hits); err != nil || len(hits) == 0 {
-		return nil, err
-	}
-	scores, err := r.Score(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for i := range hits {
-		hits[i].Score = scores[i*len(outputs)+output]
-	}
-	sortHits(hits)
-	return hits[:min(q.K, len(hits))], nil
-}
-
-// addItems makes items the candidates of the request.
-func (r *Request) addItems(c *Catalog, hits []Hit) error {
-	if !slices.ContainsFunc(r.Columns(), func(name string) bool { return c.Column(name) >= 0 }) {
-		return fault.Input(fmt.Errorf("model %s reads no column of the catalog, so it cannot tell the items apart", r.model.Name))
-	}
-	for to, name := range r.Columns() {
-		from := c.Column(name)
-		if from >= 0 && r.Count(to) > 0 {
-			return fault.Input(fmt.Errorf("column %q is given for the user, and the catalog has it too: remove it from one of them", name))
-		}
-		for i := 0; i < len(hits) && from >= 0; i++ {
-			if err := c.Add(r.Values, to, hits[i].Item, from); err != nil {
-				return err
-			}
-		}
-	}
-	r.N = len(hits)
-	return nil
 }

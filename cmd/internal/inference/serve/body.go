@@ -19,7 +19,9 @@ import (
 
 // exchange has the reusable buffers of one HTTP request and its response.
 type exchange struct {
-	body   bytes.Buffer
+	body bytes.Buffer
+	// unread is the part of the body that the reader has not reached.
+	unread bytes.Buffer
 	reader reader
 	inputs inputs
 	answer []byte
@@ -55,6 +57,8 @@ func (s *share) release() {
 // close returns the exchange to the pool.
 func (x *exchange) close() {
 	x.release()
+	x.reader.catalog = nil // an old catalog must not stay in memory
+	x.inputs.items = nil
 	exchanges.Put(x)
 }
 

@@ -48,6 +48,7 @@ var messages = sync.Pool{New: func() any { return new(message) }}
 const keptBytes = 1 << 20
 
 func (m *message) close() {
+	m.added.items = nil // an old catalog must not stay in memory
 	if cap(m.data) <= keptBytes {
 		messages.Put(m)
 	}
@@ -82,24 +83,20 @@ func (i inference) infer(ctx context.Context, m *message) (encoded, error) {
 	if err := m.scan(); err != nil {
 		return nil, toStatus(err)
 	}
-	q, err := i.s.begin(string(m.name), string(m.version))
+	var outputs []model.Output
+	q, err := i.s.score(ctx, string(m.name), string(m.version), func(q *engine.Request, items *completion) (err error) {
+		if outputs, err = requested(q.Model().Head, m.outputs); err != nil {
+			return err
+		}
+		if q.Sent() != nil {
+			identify(q, append([]string{string(m.id)}, metadata.ValueFromIncomingContext(ctx, requestHeader)...)...)
+		}
+		return m.addTo(q, items)
+	})
 	if err != nil {
 		return nil, toStatus(err)
 	}
 	defer q.Close()
-	outputs, err := requested(q.Model().Head, m.outputs)
-	if err != nil {
-		return nil, toStatus(err)
-	}
-	if q.Sent() != nil {
-		identify(q, append([]string{string(m.id)}, metadata.ValueFromIncomingContext(ctx, requestHeader)...)...)
-	}
-	if err := m.addTo(q); err != nil {
-		return nil, toStatus(err)
-	}
-	if _, err := q.Score(ctx); err != nil {
-		return nil, toStatus(err)
-	}
 	return m.answer(q, outputs), nil
 }
 

@@ -26,9 +26,24 @@ func (f *followed) catalogFiles(ctx context.Context) ([]dataset.Arrived, error) 
 	return dataset.Arrivals(ctx, job.Data{Rules: job.RulesDefault, Train: f.catalog})
 }
 
+// readCatalog is what some files have. All versions share it.
+type readCatalog struct {
+	files []dataset.Arrived
+	items *dataset.Catalog
+}
+
 // loadCatalog gives a version the items of some files, which were listed before.
 func (f *followed) loadCatalog(ctx context.Context, v *version, files []dataset.Arrived) error {
-	err := v.model.ReplaceCatalog(ctx, f.catalog, engine.CatalogText{Decimal: f.decimal})
+	var err error
+	text := engine.CatalogText{Decimal: f.decimal}
+	if last := f.lastRead.Load(); last != nil && len(files) > 0 && slices.Equal(last.files, files) {
+		err = v.model.ShareCatalog(ctx, last.items, f.catalog, text)
+	} else {
+		err = v.model.ReplaceCatalog(ctx, f.catalog, text)
+	}
+	if err == nil {
+		f.lastRead.Store(&readCatalog{files, v.model.CurrentCatalog().Catalog})
+	}
 	if err == nil || !bucket.Passing(err, false) { // bad files are tried again once they have changed
 		v.catalogFiles, v.catalogError = files, err
 	}
@@ -62,6 +77,11 @@ func (f *followed) followCatalog(ctx context.Context) {
 }
 
 func (f *followed) updateCatalogs(ctx context.Context, files []dataset.Arrived) (failed error) {
+	if f.table != nil && slices.Equal(files, f.table.files) {
+		return f.table.err
+	} else if f.table != nil {
+		return f.loadTable(ctx, files)
+	}
 	for _, v := range f.standing.Load().all() {
 		q := v.Request() // it keeps the model loaded
 		if q == nil {

@@ -77,6 +77,9 @@ func withErrors(next http.Handler, failed *prometheus.CounterVec) http.Handler {
 	})
 }
 
+// statusClientLeft is what proxies count for a client that has not waited for its answer.
+const statusClientLeft = 499
+
 type errorWriter struct {
 	http.ResponseWriter
 	request *http.Request
@@ -90,7 +93,11 @@ func (w *errorWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 func (w *errorWriter) WriteHeader(status int) {
 	if status >= http.StatusBadRequest {
-		w.failed.WithLabelValues(strconv.Itoa(status)).Inc()
+		counted := status
+		if status == http.StatusBadRequest && w.request.Context().Err() != nil {
+			counted = statusClientLeft
+		}
+		w.failed.WithLabelValues(strconv.Itoa(counted)).Inc()
 		if h := w.Header(); strings.HasPrefix(h.Get("Content-Type"), "text/plain") {
 			w.plain = true
 			h.Set("Content-Type", "application/json")

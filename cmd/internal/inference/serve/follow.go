@@ -37,9 +37,14 @@ type followed struct {
 	log      *slog.Logger
 	metrics  *metrics
 	observer *observer
-	events   *intake.Intake // nil: it takes none
+	queue    queue
+	// table has the catalog of a server without a retrieval model, in one of its models.
+	table  *itemTable
+	events *intake.Intake // nil: it takes none
 	// removed has the ascending keys of the users whom the store or any version has removed. taking guards it.
 	removed []uint64
+	// lastRead is the newest catalog that a version has loaded, or nil.
+	lastRead atomic.Pointer[readCatalog]
 	// catalogError is why the files of the catalog are not in service, or empty.
 	catalogError atomic.Pointer[string]
 	// pointed is the model that the store has last named as current.
@@ -60,6 +65,7 @@ func (s *Server) open(ctx context.Context, from Source) (*followed, error) {
 		return nil, err
 	}
 	f := &followed{name: from.Name, store: &store{location: r.Model, pointer: r.Pointer, versions: s.Versions}, logs: s.LogRequests != "", keep: s.LogKeep, catalog: s.Catalog, decimal: s.Decimal, cache: s.TableCache, log: s.Log, metrics: s.metrics}
+	f.queue.places = processors
 	f.standing.Store(&standing{labels: map[string]*version{}, local: map[string]ref{}, refused: map[string]refusal{}})
 	w, err := f.store.read(ctx, f.standing.Load())
 	if err != nil {
@@ -69,8 +75,16 @@ func (s *Server) open(ctx context.Context, from Source) (*followed, error) {
 		return nil, errors.Join(err, f.close())
 	}
 	f.noteCatalog(nil)
-	f.observer = s.metrics.observer(f.name, s.requests, s.Log)
+	f.observer = s.metrics.observer(f.name, s.Log)
 	return f, nil
+}
+
+// accept lets the requests to all versions have a column that the model may not read. Call it before the first request.
+func (f *followed) accept(column string) {
+	f.keep = append(slices.Clip(f.keep), column)
+	for _, v := range f.standing.Load().loaded {
+		v.model.Accept(f.keep)
+	}
 }
 
 // follow checks the store until ctx ends.

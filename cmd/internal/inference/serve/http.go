@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"bytes"
 	"net/http"
 	"strconv"
 
@@ -15,6 +16,9 @@ const (
 	HeaderHash    = "Fathom-Model-Hash"
 	HeaderStep    = "Fathom-Model-Step"
 )
+
+// warningHeader says why the scores may not be what the client has meant.
+const warningHeader = "Fathom-Warning"
 
 // requestHeader has the id that a client or proxy gave a request.
 const requestHeader = "X-Request-Id"
@@ -60,24 +64,20 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 		fail(w, err)
 		return
 	}
-	q, err := s.begin(model, version)
+	q, err := s.score(r.Context(), model, version, func(q *engine.Request, items *completion) error {
+		identify(q, r.Header.Get(requestHeader))
+		x.unread = *bytes.NewBuffer(x.body.Bytes())
+		if err := x.reader.read(q, items, &x.unread, method != ""); err != nil {
+			return err
+		}
+		return checkMethod(method, q.Model().Head)
+	})
 	if err != nil {
 		fail(w, err)
 		return
 	}
 	defer q.Close()
-	identify(q, r.Header.Get(requestHeader))
-	if err := x.reader.read(q, &x.body, method != ""); err != nil {
-		fail(w, err)
-		return
-	}
-	if err = checkMethod(method, q.Model().Head); err == nil {
-		_, err = q.Score(r.Context())
-	}
-	var explanations []byte
-	if err == nil {
-		explanations, err = x.reader.explanations(r.Context(), q)
-	}
+	explanations, err := x.reader.explanations(r.Context(), q)
 	if err != nil {
 		fail(w, err)
 		return
@@ -86,8 +86,9 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 	x.writeScores(method, q, explanations)
 	h := w.Header()
 	if x.reader.blank != nil {
-		h.Set("Fathom-Warning", "the records have none of the model's columns")
+		h.Set(warningHeader, "the records have none of the model's columns")
 	}
+	x.reader.catalog.warn(h)
 	name(h, q.Model())
 	h.Set("Content-Type", "application/json")
 	h.Set("Content-Length", strconv.Itoa(len(x.answer)))

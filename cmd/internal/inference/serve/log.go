@@ -17,6 +17,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/newfile"
@@ -51,8 +52,9 @@ type requestLog struct {
 	stop     chan struct{}
 	done     chan struct{}
 	// files are those being written. A folder has several only while versions with different fields are served.
-	files  []*logFile
-	paused time.Time // until then
+	files   []*logFile
+	paused  time.Time // until then
+	members members
 }
 
 // logged is a request or a list, with the name of its folder. Of a list, Answered has only the time and the number of rows.
@@ -61,6 +63,8 @@ type logged struct {
 	bytes  int64
 	dataset.Answered
 	shown *shown
+	// members is how many the log has met when it writes the list.
+	members int
 }
 
 // logWriter writes a file of one schema.
@@ -92,7 +96,7 @@ func newRequestLog(ctx context.Context, c Config, m *metrics) (*requestLog, erro
 		return nil, fault.Input(fmt.Errorf("the share of requests to log is %v: want a number above 0, up to 1", c.LogShare))
 	}
 	for _, column := range c.LogKeep {
-		if column == "" || strings.HasPrefix(strings.ToLower(column), dataset.AnsweredPrefix) {
+		if reserved(column) {
 			return nil, fault.Input(fmt.Errorf("--log-keep %q: want the name of a column that does not begin with %s", column, dataset.AnsweredPrefix))
 		}
 	}
@@ -115,26 +119,29 @@ func newRequestLog(ctx context.Context, c Config, m *metrics) (*requestLog, erro
 	return l, nil
 }
 
-// choose decides at random whether a request is logged, with all its records.
-func (l *requestLog) choose(q *engine.Request) {
-	if l.draws() {
-		q.Keep()
+// draws decides whether a request is logged, with all its records. That follows from its id unless it is empty, so all servers agree.
+func (l *requestLog) draws(id string) bool {
+	if l == nil {
+		return false
 	}
+	if id == "" {
+		return rand.Float64() < l.share
+	}
+	drawn := random.Word(dataset.IDs{}.Key(id), 0)
+	return float64(drawn>>11)/(1<<53) < l.share
 }
 
-func (l *requestLog) draws() bool { return l != nil && rand.Float64() < l.share }
-
-// identify notes the first id that is not empty, if the request is to be logged.
+// identify notes the first id that is not empty, if the request keeps values.
 func identify(q *engine.Request, names ...string) {
 	if s := q.Sent(); s != nil {
 		s.Request = cmp.Or(names...)
 	}
 }
 
-// add takes an answered request if it was chosen.
+// add takes an answered request that was drawn, and has kept its values.
 func (l *requestLog) add(name string, r *engine.Request) {
 	s := r.Sent()
-	if l == nil || s == nil || r.N == 0 {
+	if r.N == 0 {
 		return
 	}
 	s.Head = r.Model().Head
@@ -148,7 +155,7 @@ func (l *requestLog) add(name string, r *engine.Request) {
 // addList takes a list that was drawn.
 func (l *requestLog) addList(name string, s *shown) {
 	if len(s.items) > 0 {
-		l.offer(logged{name + shownSuffix, s.bytes(), dataset.Answered{Records: len(s.items), Time: s.time}, s})
+		l.offer(logged{folder: name + shownSuffix, bytes: s.bytes(), Answered: dataset.Answered{Records: len(s.items), Time: s.time}, shown: s})
 	}
 }
 
@@ -204,6 +211,10 @@ func (l *requestLog) run() {
 // write adds a request to a file with its schema.
 func (l *requestLog) write(a *logged) {
 	defer l.waiting.Add(-a.bytes)
+	if a.shown != nil {
+		l.members.add(a.shown)
+		a.members = len(l.members)
+	}
 	var f *logFile
 	if i := slices.IndexFunc(l.files, func(f *logFile) bool { return f.folder == a.folder && f.fits(a) }); i >= 0 {
 		f = l.files[i]
@@ -242,7 +253,7 @@ func (l *requestLog) begin(a *logged) (*logFile, error) {
 	f := &logFile{file: file, folder: a.folder, began: a.Time, life: logFileTime}
 	if a.shown != nil {
 		f.life = l.listTime
-		f.logWriter = newShownFile(file, a.shown)
+		f.logWriter = newShownFile(file, a.shown.layout, l.members)
 		return f, nil
 	}
 	sent, err := dataset.NewSentFile(file, a.Sent, nil)

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/scoring/engine"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )
 
@@ -92,7 +91,7 @@ func TestTheLogWaitsForItsBucket(t *testing.T) {
 		}
 		defer l.close()
 		l.uploads.to = &missingOnce{Bucket: l.uploads.to}
-		l.addList("shop", &shown{columns: [2]string{"user", "item"}, time: time.Now(), items: []engine.Item{{Item: "p1"}}})
+		l.addList("shop", &shown{layout: layout{userColumn: "user", catalog: []string{"item"}}, time: time.Now(), items: []shownItem{{cells: []string{"p1"}}}})
 		time.Sleep(5 * time.Second) // virtual
 		if err := os.Remove(obstacle); err != nil {
 			t.Fatal(err)

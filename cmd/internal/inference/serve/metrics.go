@@ -48,20 +48,19 @@ func newMetrics(to prometheus.Registerer) *metrics {
 	return m
 }
 
-// observer records the requests of one model in the metrics and the request log.
+// observer records the requests of one model in the metrics.
 type observer struct {
 	read, wait, score, write prometheus.Observer
 	records, refused         prometheus.Counter
 	model                    string
 	log                      *slog.Logger
-	requests                 *requestLog
 	logged                   atomic.Pointer[time.Time] // when a slow request was last logged; nil: never
 }
 
-func (m *metrics) observer(model string, requests *requestLog, log *slog.Logger) *observer {
+func (m *metrics) observer(model string, log *slog.Logger) *observer {
 	stage := func(name string) prometheus.Observer { return m.seconds.WithLabelValues(model, name) }
 	return &observer{read: stage("read"), wait: stage("wait"), score: stage("score"), write: stage("write"),
-		records: m.records.WithLabelValues(model), refused: m.refused.WithLabelValues(model), model: model, log: log, requests: requests}
+		records: m.records.WithLabelValues(model), refused: m.refused.WithLabelValues(model), model: model, log: log}
 }
 
 // done records a finished request.
@@ -74,13 +73,12 @@ func (o *observer) done(r *engine.Request) {
 		return
 	}
 	s, now := &r.Stages, time.Now()
-	read, wait, score, write := s.Read.Sub(s.Begun), s.Taken.Sub(s.Read), s.Scored.Sub(s.Taken), now.Sub(s.Scored)
+	read, wait, score, write := spans(s, now)
 	o.read.Observe(read.Seconds())
 	o.wait.Observe(wait.Seconds())
 	o.score.Observe(score.Seconds())
 	o.write.Observe(write.Seconds())
 	o.records.Add(float64(r.N))
-	o.requests.add(o.model, r)
 	if now.Sub(s.Begun) < slow {
 		return
 	}

@@ -62,7 +62,7 @@ func (f *followed) status() ModelStatus {
 	if is.revived != "" {
 		s.Warning = strings.TrimPrefix(s.Warning+"; "+is.revived, "; ")
 	}
-	if c := v.model.CurrentCatalog(); c != nil {
+	if c := f.items(); c != nil {
 		s.Items, s.CatalogError = c.Len(), *cmp.Or(f.catalogError.Load(), new(string))
 	}
 	for _, v := range is.all() {

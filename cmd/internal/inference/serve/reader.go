@@ -27,6 +27,7 @@ type reader struct {
 	json         *jsontext.Decoder
 	whole, again source
 	request      *engine.Request
+	catalog      *completion
 	// ofContext says which columns the context has.
 	ofContext []bool
 	// excused says which columns even a strict request may lack.
@@ -70,7 +71,7 @@ var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.Al
 var errEncoding = errors.New("a text is not valid UTF-8")
 
 // read adds the records of a body to a request.
-func (d *reader) read(r *engine.Request, body *bytes.Buffer, tensors bool) error {
+func (d *reader) read(r *engine.Request, items *completion, body *bytes.Buffer, tensors bool) error {
 	if text := standardJSON(body.Bytes()); len(text) != body.Len() {
 		body = bytes.NewBuffer(text)
 	}
@@ -81,6 +82,7 @@ func (d *reader) read(r *engine.Request, body *bytes.Buffer, tensors bool) error
 	columns := len(r.Columns())
 	d.request, d.strict, d.objection = r, false, nil
 	d.blank, d.stray = nil, false
+	d.catalog = items
 	d.ofContext = append(d.ofContext[:0], make([]bool, columns)...)
 	d.excused = append(d.excused[:0], make([]bool, columns)...)
 	d.meanings, d.waiting, d.asides = d.meanings[:0], d.waiting[:0], slices.Grow(d.asides[:0], columns)[:columns]
@@ -99,7 +101,7 @@ func (d *reader) read(r *engine.Request, body *bytes.Buffer, tensors bool) error
 	if _, err := d.json.ReadToken(); !errors.Is(err, io.EOF) {
 		return errors.New("the request is not valid JSON: something follows its end")
 	}
-	if r.N > 0 && !d.strict {
+	if r.N > 0 && !d.strict && !items.hasIDs() {
 		d.blank = checkSomeColumn(r)
 	}
 	if d.blank != nil && d.stray {
@@ -312,9 +314,19 @@ func (d *reader) at(err error) error {
 	return fmt.Errorf("%s[%d]: %w", d.what, d.number, err)
 }
 
-// fill adds missing values to a column until it has those of n records.
-func (d *reader) fill(c, n int) error {
-	if has := d.request.Count(c); has < n && d.objection == nil && !d.excused[c] && d.request.Kind(c) != dataset.ExtraColumn {
+// fill adds the catalog's values to a column, or else missing ones, until it has those of n records.
+func (d *reader) fill(c, n int) (err error) {
+	has := d.request.Count(c)
+	if has >= n {
+		return nil
+	}
+	whole := false
+	if d.catalog.hasIDs() && d.catalog.has(c) {
+		if whole, err = d.complete(c, n); err != nil {
+			return err
+		}
+	}
+	if !whole && d.objection == nil && !d.excused[c] && d.request.Kind(c) != dataset.ExtraColumn {
 		d.objection = fmt.Errorf("record %d has no column %q", has, d.request.Columns()[c])
 	}
 	for d.request.Count(c) < n {
@@ -323,6 +335,16 @@ func (d *reader) fill(c, n int) error {
 		}
 	}
 	return nil
+}
+
+// complete is completion.fill. Records without an id get a missing one first, because a single id would count for all.
+func (d *reader) complete(c, n int) (whole bool, err error) {
+	if id := d.catalog.id; !d.ofContext[id] {
+		if err := d.fill(id, n); err != nil {
+			return false, err
+		}
+	}
+	return d.catalog.fill(c, n)
 }
 
 // value reads the value of a column, which may be a list, or an object of values with weights.

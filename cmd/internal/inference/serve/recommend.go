@@ -39,10 +39,13 @@ type listing struct {
 	// request is to the retrieval model, and logUser its user if that model is of an event log.
 	request *engine.Request
 	logUser *engine.User
-	// ranker is the hash of the model that has ranked the items, or empty.
-	ranker string
+	// ranker is the model that has ranked the items, or nil. nested has what it has read within the objects of the context.
+	ranker *engine.Model
+	nested map[string]string
 	// arm is the user's part of the split, or empty.
 	arm string
+	// logs says that the list is logged, with the requests to its ranker.
+	logs bool
 }
 
 // recommend answers POST /v1/recommend.
@@ -61,19 +64,29 @@ func (s *Server) recommend(w http.ResponseWriter, r *http.Request) {
 }
 
 func (l *listing) find(r *http.Request, h http.Header) (err error) {
+	f, err := l.retriever(r.URL.Query().Get("model"))
+	if err != nil {
+		return err
+	}
+	version := r.URL.Query().Get("version")
+	t, err := f.enter(r.Context(), version)
+	if err != nil {
+		return err
+	}
+	defer t.leave()
 	var query engine.Query
 	if l.recommendRequest, query, err = readRecommendRequest(l.exchange.body.Bytes()); err != nil {
 		return err
 	}
-	logs := l.requests.draws()
 	l.answer.ID = string(l.ID)
-	if logs {
-		l.answer.ID = cmp.Or(l.answer.ID, r.Header.Get(requestHeader), rand.Text())
+	id := cmp.Or(l.answer.ID, r.Header.Get(requestHeader))
+	if l.logs = l.requests.draws(id); l.logs {
+		l.answer.ID = cmp.Or(id, rand.Text())
 	}
-	f, err := l.retriever(r.URL.Query().Get("model"), r.URL.Query().Get("version"))
-	if err != nil {
+	if err := l.beginRetrieval(f, version); err != nil {
 		return err
 	}
+	t.note(l.request)
 	q := l.request
 	defer q.Close()
 	name(h, q.Model())
@@ -90,9 +103,7 @@ func (l *listing) find(r *http.Request, h http.Header) (err error) {
 		return err
 	}
 	if l.Rank != nil {
-		query.Ranker = func(_ int, hits []engine.Hit) ([]engine.Hit, error) {
-			return l.rank(r.Context(), hits, query.Output, cmp.Or(l.answer.ID, r.Header.Get(requestHeader)))
-		}
+		query.Ranker = func(_ int, hits []engine.Hit) ([]engine.Hit, error) { return l.rank(r.Context(), hits, query.Output) }
 	}
 	lists, err := q.Recommend(r.Context(), query)
 	if err != nil {
@@ -102,78 +113,75 @@ func (l *listing) find(r *http.Request, h http.Header) (err error) {
 	if l.personal() && q.Stranger(0) {
 		l.answer.Warning = q.Model().StrangerWarning()
 	}
-	if logs {
-		l.requests.addList(f.name, l.shown())
+	if l.logs {
+		l.requests.addList(f.name, l.shown(lists[0]))
 	}
 	return nil
 }
 
 // rank implements engine.Query.Ranker.
-func (l *listing) rank(ctx context.Context, hits []engine.Hit, output, id string) ([]engine.Hit, error) {
-	ranked, err := l.begin(l.Rank.Model, l.Rank.Version)
+func (l *listing) rank(ctx context.Context, hits []engine.Hit, output string) ([]engine.Hit, error) {
+	f, err := l.model(l.Rank.Model)
+	if err != nil {
+		return nil, err
+	}
+	ranked, err := f.request(l.versionOf(f, l.Rank.Version))
 	if err != nil {
 		return nil, err
 	}
 	defer ranked.Close()
-	identify(ranked, id)
-	l.ranker = ranked.Model().Hash
+	l.ranker = ranked.Model()
+	if l.logs {
+		ranked.Keep()
+		ranked.Sent().Request = l.answer.ID
+		ranked.Sent().Arm = l.arm
+	}
 	if err := cmp.Or(l.answer.readUser(l.exchange, ranked, l.Context, l.request), l.logUser.Describe(l.request.Model(), ranked)); err != nil {
 		return nil, err
 	}
-	return ranked.Rank(ctx, l.request.Catalog(), hits, engine.Query{K: len(hits), Output: output})
+	hits, err = ranked.Rank(ctx, l.request.Catalog(), hits, engine.Query{K: len(hits), Output: output})
+	if l.logs && len(hits) > 0 {
+		l.keepNested(ranked)
+		l.requests.add(f.name, ranked)
+	}
+	return hits, err
 }
 
-// shown describes the answer for the log.
-func (l *listing) shown() *shown {
-	m := l.request.Model()
-	s := &shown{
-		columns: [2]string{"user", l.request.Catalog().Columns[0]},
-		time:    l.request.Stages.Begun,
-		request: l.answer.ID,
-		version: m.Version,
-		arm:     l.arm,
-		model:   m.Hash,
-		ranker:  l.ranker,
-		items:   l.answer.Items,
-		offset:  l.Offset,
+// retriever returns a model, whose name may be left out if only one has a catalog.
+func (l *listing) retriever(name string) (*followed, error) {
+	if able := l.retrievers(); name == "" && len(able) == 1 {
+		name = able[0]
 	}
-	if e := m.Data.Events; e != nil {
-		s.columns[0] = e.User
-	}
-	if u := l.logUser; u != nil {
-		s.user = u.ID
-		s.history = slices.Clone(u.History()[max(0, len(u.History())-shownHistory):])
-	}
-	if context := string(l.Context); context != "{}" {
-		s.context = context
-	}
-	return s
+	return l.model(name)
 }
 
-// retriever begins the request to a model with a catalog, whose name may be left out if there is only one.
-func (l *listing) retriever(model, version string) (*followed, error) {
-	if able := l.retrievers(); model == "" && len(able) == 1 {
-		model = able[0]
-	}
-	f, err := l.model(model)
-	if err != nil {
-		return nil, err
-	}
-	if is := f.standing.Load(); version == "" && len(l.split) > 0 {
-		user := dataset.IDsOf(is.current.model.Data).Key(cmp.Or(l.user(is.current.model), string(l.ID), rand.Text()))
-		version = l.split.versionOf(user, is)
-		l.arm = cmp.Or(version, currentVersion)
-	}
-	if l.request, err = f.request(version); err == nil && l.request.Catalog() == nil {
+// beginRetrieval begins the request to a model with a catalog.
+func (l *listing) beginRetrieval(f *followed, version string) (err error) {
+	if l.request, err = f.request(l.versionOf(f, version)); err == nil && l.request.Catalog() == nil {
 		defer l.request.Close()
-		return nil, cmp.Or(l.request.Model().Retrieves(), errors.New("the server has no items to recommend: start it with --catalog FILE"))
+		return cmp.Or(l.request.Model().Retrieves(), errors.New("the server has no items to recommend: start it with --catalog FILE"))
 	}
-	return f, err
+	return err
+}
+
+// versionOf returns the version of a model that the request has named, or else that of the user's arm.
+func (l *listing) versionOf(f *followed, named string) string {
+	if named != "" || l.split.model != f {
+		return named
+	}
+	if l.arm == "" {
+		user := cmp.Or(l.member(l.SplitBy), l.user(l.split.column), string(l.ID), rand.Text())
+		l.arm = cmp.Or(l.split.versionOf(user), currentVersion)
+	}
+	if l.arm == currentVersion {
+		return ""
+	}
+	return l.arm
 }
 
 // readUser makes a context the only record of a request.
 func (to *recommendation) readUser(x *exchange, q *engine.Request, context []byte, retriever *engine.Request) error {
-	err := x.reader.read(q, bytes.NewBuffer(fmt.Appendf(nil, `{"candidates":[],"context":%s}`, context)), false)
+	err := x.reader.read(q, nil, bytes.NewBuffer(fmt.Appendf(nil, `{"candidates":[],"context":%s}`, context)), false)
 	for _, column := range slices.DeleteFunc(q.Model().UserColumns(retriever.Catalog()), retriever.Model().Supplies) {
 		if q.Count(q.Column([]byte(column))) == 0 && !slices.Contains(to.Missing, column) {
 			to.Missing = append(to.Missing, column)
@@ -222,6 +230,7 @@ func (to *recommendation) readLogged(q *engine.Request, w *recommendRequest, liv
 		return nil, err
 	}
 	to.Known, to.Unknown = &u.Known, u.Unknown
+	w.User = new(id(u.ID)) // the split of a ranker needs it
 	maps.DeleteFunc(columns, func(name string, _ json.RawMessage) bool { return q.Model().Supplies(name) })
 	w.Context, err = json.Marshal(columns)
 	return u, err

@@ -172,14 +172,20 @@ func (w *recommendRequest) personal() bool {
 	return w.Item == nil || len(*w.Item) == 0 || w.User != nil || len(w.Events) > 0 || string(w.Context) != "{}"
 }
 
-// user returns the id, which the context may have in the column of the log's user.
-func (w *recommendRequest) user(m *engine.Model) string {
+// user returns the id, which the context may have in a column.
+func (w *recommendRequest) user(column string) string {
+	if w.User != nil {
+		return string(*w.User)
+	}
+	return w.member(column)
+}
+
+// member returns an id in the context, or "".
+func (w *recommendRequest) member(column string) string {
 	var columns map[string]json.RawMessage
 	var found id
-	if w.User != nil {
-		found = *w.User
-	} else if m.Data.Events != nil && json.Unmarshal(w.Context, &columns) == nil {
-		_ = json.Unmarshal(columns[m.Data.Events.User], &found) // reading the context reports what is wrong
+	if json.Unmarshal(w.Context, &columns) == nil {
+		_ = json.Unmarshal(columns[column], &found) // reading the context reports what is wrong
 	}
 	return string(found)
 }

@@ -42,7 +42,11 @@ func (s *Server) openInference(mux *http.ServeMux) {
 			answer(w, map[string]any{"name": r.PathValue("model"), "ready": true})
 			return nil
 		}))
-		mux.HandleFunc("POST "+path+"/infer", s.withModel(infer))
+		mux.HandleFunc("POST "+path+"/infer", func(w http.ResponseWriter, r *http.Request) {
+			if err := s.infer(w, r); err != nil {
+				fail(w, err)
+			}
+		})
 	}
 }
 
@@ -136,42 +140,52 @@ type parameters struct {
 }
 
 // infer answers a request for scores.
-func infer(w http.ResponseWriter, r *http.Request, q *engine.Request) error {
+func (s *Server) infer(w http.ResponseWriter, r *http.Request) error {
 	x := exchanges.Get().(*exchange)
 	defer x.close()
 	if err := x.read(w, r); err != nil {
 		return err
 	}
+	var in inferRequest
+	var outputs []model.Output
+	q, err := s.score(r.Context(), r.PathValue("model"), r.PathValue("version"), func(q *engine.Request, items *completion) (err error) {
+		in = inferRequest{}
+		outputs, err = in.decode(x, r.Header, q, items)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer q.Close()
+	x.release()
+	x.inputs.items.warn(w.Header())
+	in.respond(w, r.PathValue("model"), q, outputs)
+	return nil
+}
+
+// decode adds the inputs of a body to a request, and returns the outputs that it asks for.
+func (in *inferRequest) decode(x *exchange, h http.Header, q *engine.Request, items *completion) ([]model.Output, error) {
 	head, data := x.body.Bytes(), []byte(nil)
-	if text := r.Header.Get(binaryHeader); text != "" {
+	if text := h.Get(binaryHeader); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 0 || n > len(head) {
-			return fmt.Errorf("%s is %q, the request has %d bytes", binaryHeader, show.Clip(text, 40), len(head))
+			return nil, fmt.Errorf("%s is %q, the request has %d bytes", binaryHeader, show.Clip(text, 40), len(head))
 		}
 		head, data = head[:n], head[n:]
 	}
-	var in inferRequest
-	if err := json.Unmarshal(standardJSON(head), &in); err != nil {
-		return fmt.Errorf("the request does not follow the Open Inference Protocol: %w", err)
+	if err := json.Unmarshal(standardJSON(head), in); err != nil {
+		return nil, fmt.Errorf("the request does not follow the Open Inference Protocol: %w", err)
 	}
-	identify(q, in.ID, r.Header.Get(requestHeader))
+	identify(q, in.ID, h.Get(requestHeader))
 	var names []string
 	for _, o := range in.Outputs {
 		names = append(names, o.Name)
 	}
 	outputs, err := requested(q.Model().Head, names)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := x.inputs.read(q, in.Parameters.Strict, func() error { return in.addTo(&x.inputs, data) }); err != nil {
-		return err
-	}
-	if _, err := q.Score(r.Context()); err != nil {
-		return err
-	}
-	x.release()
-	in.respond(w, r.PathValue("model"), q, outputs)
-	return nil
+	return outputs, x.inputs.read(q, items, in.Parameters.Strict, func() error { return in.addTo(&x.inputs, data) })
 }
 
 // addTo is one pass over the inputs. data has the binary ones, concatenated.

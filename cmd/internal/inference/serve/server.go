@@ -51,7 +51,7 @@ type Config struct {
 	Models       []Source
 	// Wait makes New wait for models that are not there yet.
 	Wait bool
-	// Catalog names the files with the items of the retrieval models. They are read again whenever they change.
+	// Catalog names the files with the items. They are read again whenever they change.
 	Catalog []string
 	// Decimal is their decimal separator, or empty for that of training.
 	Decimal string
@@ -73,9 +73,10 @@ type Config struct {
 	LogKeep []string
 	// Events says where POST /v1/events keeps them. Without a folder, it takes none.
 	Events intake.Config
-	// Split shares the users of POST /v1/recommend among versions, by texts such as canary=10.
-	Split []string
-	Log   *slog.Logger
+	// Split shares the users among the versions of a model, by texts such as canary=10. SplitBy is the user's column, or empty.
+	Split   []string
+	SplitBy string
+	Log     *slog.Logger
 }
 
 // Source is a model to serve: the directory or URL of an artifact or a store, and the name that requests use.
@@ -89,6 +90,7 @@ type Server struct {
 	metrics  *metrics
 	requests *requestLog // nil: none are logged
 	eventsOf *followed   // the model that takes events, or nil
+	itemsOf  *followed   // the model whose catalog completes requests for scores, or nil
 	split    split
 	http     *http.Server
 	grpc     *grpc.Server
@@ -141,10 +143,10 @@ func New(ctx context.Context, c Config) (s *Server, err error) {
 	if c.Decimal != "" && (len(c.Catalog) == 0 || c.Decimal != "." && c.Decimal != ",") {
 		return s, fault.Input(errors.New("--decimal is a point or a comma, and needs --catalog: requests always have decimal points"))
 	}
-	if len(c.Catalog) > 0 && len(s.retrievers()) == 0 {
-		return s, fault.Input(errors.New("--catalog needs a model with a task of type retrieval; see docs/retrieval.md"))
+	if err := s.openItems(ctx); err != nil {
+		return s, err
 	}
-	if s.split, err = s.parseSplit(c.Split); err != nil {
+	if err := s.parseSplit(); err != nil {
 		return s, err
 	}
 	if c.Events.Folder != "" {
@@ -188,7 +190,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		if m.store.pointer != nil {
 			following.Go(func() { m.watchFollower(follow) })
 		}
-		if len(s.Catalog) > 0 && m.standing.Load().current.model.CurrentCatalog() != nil {
+		if len(s.Catalog) > 0 && m.items() != nil {
 			following.Go(func() { m.followCatalog(follow) })
 		}
 	}
@@ -320,9 +322,5 @@ func (s *Server) begin(name, version string) (*engine.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	q, err := m.request(version)
-	if err == nil {
-		s.requests.choose(q)
-	}
-	return q, err
+	return m.request(version)
 }

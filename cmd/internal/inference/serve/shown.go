@@ -1,13 +1,12 @@
 package serve
 
 import (
-	"io"
+	"bytes"
+	"encoding/json"
+	"maps"
 	"slices"
+	"strings"
 	"time"
-
-	"github.com/apache/arrow/go/v17/arrow"
-	"github.com/apache/arrow/go/v17/arrow/array"
-	"github.com/apache/arrow/go/v17/arrow/memory"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -17,107 +16,181 @@ import (
 const (
 	// shownSuffix ends the name of the folder with a model's lists.
 	shownSuffix = ".shown"
-	// shownHistory is how many of the user's newest items a row has.
+	// shownHistory is how many of the user's newest events a row has, unless its ranker reads more.
 	shownHistory = 50
-	// shownGroupBytes is about how large the values of a row group are.
-	shownGroupBytes = 16 << 20
 )
 
-// shown is an answered list, for the request log.
+// shown is an answered list, for the request log. Each item has all that a ranker could read of it.
 type shown struct {
-	// columns name those of the user and the item.
-	columns [2]string
-	time    time.Time
+	layout
+	time time.Time
 	// request is the id that the caller has given, or the server.
 	request      string
 	version, arm string
 	// model and ranker are hashes.
 	model, ranker string
-	context, user string
-	history       []string
-	items         []engine.Item
-	offset        int
+	// context is JSON, and members has its values as texts.
+	context, user    string
+	members          map[string]string
+	history, actions []string
+	items            []shownItem
+	offset           int
 }
 
-// texts returns the first columns of each of its rows.
-func (s *shown) texts() []string {
-	return []string{s.request, s.version, s.model, s.ranker, s.context, s.user}
+// layout names the columns that follow from the models and the catalog.
+type layout struct {
+	userColumn string
+	// catalog begins with the column of the ids. read has the columns that the models take from the context.
+	catalog, read []string
+	// findings are what the retrieval model knows of an item.
+	findings []string
+}
+
+func (l layout) equal(other layout) bool {
+	return l.userColumn == other.userColumn && slices.Equal(l.catalog, other.catalog) && slices.Equal(l.read, other.read) &&
+		slices.Equal(l.findings, other.findings)
+}
+
+type shownItem struct {
+	score    float32
+	cells    []string
+	findings []float32
+}
+
+// shown describes the answer for the log.
+func (l *listing) shown(hits []engine.Hit) *shown {
+	m := l.request.Model()
+	c := l.request.Catalog()
+	s := &shown{
+		layout:  layout{userColumn: l.split.column, catalog: c.Columns, findings: c.FindingColumns()},
+		time:    l.request.Stages.Begun,
+		request: l.answer.ID,
+		version: m.Version,
+		arm:     l.arm,
+		model:   m.Hash,
+		offset:  l.Offset,
+	}
+	if e := m.Data.Events; e != nil {
+		s.userColumn = e.User
+	}
+	s.readContext(l.Context, m)
+	s.read = m.UserColumns(c)
+	events := shownHistory
+	if l.ranker != nil {
+		s.ranker = l.ranker.Hash
+		s.read = append(s.read, l.ranker.UserColumns(c)...)
+		events = max(events, l.ranker.EventsRead())
+	}
+	for column, text := range l.nested {
+		s.members[column] = text
+	}
+	if u := l.logUser; u != nil {
+		s.user = u.ID
+		s.history = u.History()
+	}
+	if u := l.logUser; u != nil && m.Data.Events.Action != "" {
+		s.actions = u.HistoryActions()
+	}
+	s.history = slices.Clone(s.history[max(0, len(s.history)-events):])
+	s.actions = slices.Clone(s.actions[max(0, len(s.actions)-events):])
+	for i, found := range l.request.Findings(hits) {
+		item := shownItem{score: hits[i].Score, findings: found}
+		for column := range c.Columns {
+			item.cells = append(item.cells, c.WithPoint(hits[i].Item, column))
+		}
+		s.items = append(s.items, item)
+	}
+	return s
+}
+
+// readContext takes apart a context that a model has read.
+func (s *shown) readContext(context json.RawMessage, m *engine.Model) {
+	var members map[string]json.RawMessage
+	_ = json.Unmarshal(context, &members) // the model has refused what is no object
+	if len(members) > 0 {
+		s.context = string(context)
+	}
+	s.members = map[string]string{}
+	for name, value := range members {
+		s.members[name] = textOf(value)
+	}
+	s.user = s.members[s.userColumn]
+	s.history = eventsOf(members[job.HistoryItems], separatorOf(m, job.HistoryItems))
+	s.actions = eventsOf(members[job.HistoryActions], separatorOf(m, job.HistoryActions))
+}
+
+// textOf returns a JSON value as a file would have it.
+func textOf(value json.RawMessage) string {
+	var text string // stays empty for null
+	if json.Unmarshal(value, &text) == nil {
+		return text
+	}
+	return string(bytes.TrimSpace(value))
+}
+
+// eventsOf returns those of a list, or of a text with a separator. Other values stay only in the logged JSON.
+func eventsOf(value json.RawMessage, separator string) []string {
+	var events scalars
+	if textOf(value) == "" || events.UnmarshalJSON(value) != nil {
+		return nil
+	}
+	if value[0] == '"' && separator != "" {
+		return strings.Split(events[0], separator)
+	}
+	return events
+}
+
+func separatorOf(m *engine.Model, column string) string {
+	for _, f := range m.Data.Fields {
+		if f.Column == column {
+			return f.Separator
+		}
+	}
+	return ""
+}
+
+// keepNested notes the values that a logged ranker has found within the objects of the context, such as device.os.
+func (l *listing) keepNested(ranked *engine.Request) {
+	l.nested = map[string]string{}
+	for _, name := range ranked.Model().UserColumns(l.request.Catalog()) {
+		if strings.Contains(name, ".") {
+			l.nested[name] = ranked.Sent().Text(ranked.Column([]byte(name)), 0)
+		}
+	}
 }
 
 // bytes is about the size of its rows.
-func (s *shown) bytes() (n int64) {
-	for _, text := range slices.Concat(s.texts(), s.history) {
-		n += int64(len(text)) + 8
+func (s *shown) bytes() int64 {
+	shared := 64 + 2*len(s.context)
+	for _, text := range slices.Concat([]string{s.request, s.version, s.model, s.ranker, s.user}, s.history, s.actions) {
+		shared += len(text) + 8
 	}
-	return (n + 64) * int64(len(s.items))
-}
-
-// shownFile has one row for each item of a list.
-type shownFile struct {
-	columns        [2]string
-	to             dataset.RecordWriter
-	rows           *array.RecordBuilder
-	pending, total int64
-}
-
-func newShownFile(w io.WriteSeeker, first *shown) *shownFile {
-	const own = dataset.AnsweredPrefix
-	var fields []arrow.Field
-	for _, name := range []string{own + "request", own + "version", own + "model", own + "ranker", own + "context", first.columns[0], first.columns[1]} {
-		fields = append(fields, arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true})
-	}
-	schema := arrow.NewSchema(append(fields,
-		arrow.Field{Name: job.HistoryItems, Type: arrow.ListOf(arrow.BinaryTypes.String), Nullable: true},
-		arrow.Field{Name: own + "position", Type: arrow.PrimitiveTypes.Int32},
-		arrow.Field{Name: own + "score", Type: arrow.PrimitiveTypes.Float32},
-		arrow.Field{Name: own + "time", Type: &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: "UTC"}},
-		arrow.Field{Name: own + "arm", Type: arrow.BinaryTypes.String, Nullable: true}), nil)
-	return &shownFile{columns: first.columns, to: dataset.NewParquetFile(w, schema), rows: array.NewRecordBuilder(memory.DefaultAllocator, schema)}
-}
-
-func (f *shownFile) fits(a *logged) bool { return a.shown != nil && a.shown.columns == f.columns }
-
-func (f *shownFile) write(a *logged) error {
-	s := a.shown
-	texts := s.texts()
-	for i, item := range s.items {
-		for column, text := range append(texts, item.Item) {
-			if to := f.rows.Field(column).(*array.StringBuilder); text == "" {
-				to.AppendNull()
-			} else {
-				to.Append(text)
-			}
-		}
-		rest := f.rows.Fields()[len(texts)+1:]
-		history := rest[0].(*array.ListBuilder)
-		history.Append(true)
-		history.ValueBuilder().(*array.StringBuilder).AppendValues(s.history, nil)
-		rest[1].(*array.Int32Builder).Append(int32(s.offset + i + 1))
-		rest[2].(*array.Float32Builder).Append(item.Score)
-		rest[3].(*array.TimestampBuilder).Append(arrow.Timestamp(s.time.UnixMicro()))
-		rest[4].(*array.StringBuilder).AppendValues([]string{s.arm}, []bool{s.arm != ""})
-	}
-	f.total += a.bytes
-	if f.pending += a.bytes; f.pending < shownGroupBytes {
-		return nil
-	}
-	return f.flush()
-}
-
-func (f *shownFile) flush() error {
-	rows := f.rows.NewRecord()
-	defer rows.Release()
-	f.pending = 0
-	return f.to.Write(rows)
-}
-
-func (f *shownFile) Bytes() int64 { return f.total }
-
-func (f *shownFile) Close() error {
-	if f.pending > 0 {
-		if err := f.flush(); err != nil {
-			return err
+	n := shared * len(s.items)
+	for _, item := range s.items {
+		n += 4 * len(item.findings)
+		for _, text := range item.cells {
+			n += len(text) + 8
 		}
 	}
-	return f.to.Close()
+	return int64(n)
+}
+
+// membersMax bounds the columns that the lists of a server get from contexts, besides those that a model reads.
+const membersMax = 64
+
+// members has the names that contexts have had. Files have a column for each, so that optional ones do not need files of their own.
+type members []string
+
+// add takes those of a list, as far as there is room.
+func (all *members) add(s *shown) {
+	for _, name := range slices.Sorted(maps.Keys(s.members)) {
+		if len(*all) < membersMax && len(name) <= pathBytesMax && !slices.Contains(*all, name) {
+			*all = append(*all, name)
+		}
+	}
+}
+
+// reserved reports whether the log has a name for itself.
+func reserved(name string) bool {
+	return name == "" || strings.HasPrefix(strings.ToLower(name), dataset.AnsweredPrefix)
 }

@@ -66,6 +66,7 @@ type elements interface {
 // differently counts only if the column has no such tensor.
 type inputs struct {
 	request *engine.Request
+	items   *completion
 	// exact is set in the first pass over the tensors, and inexact if there is need for a second one.
 	exact, inexact bool
 	given          []bool // by column: it was read in the first pass
@@ -74,8 +75,8 @@ type inputs struct {
 }
 
 // read calls pass, which calls add with each tensor, and then checks the request.
-func (in *inputs) read(r *engine.Request, strict bool, pass func() error) error {
-	*in = inputs{request: r, exact: true, given: append(in.given[:0], make([]bool, len(r.Columns()))...)}
+func (in *inputs) read(r *engine.Request, items *completion, strict bool, pass func() error) error {
+	*in = inputs{request: r, items: items, exact: true, given: append(in.given[:0], make([]bool, len(r.Columns()))...)}
 	r.N, r.Strict = 1, strict
 	err := pass()
 	if in.exact = false; err == nil && in.inexact {
@@ -90,7 +91,13 @@ func (in *inputs) read(r *engine.Request, strict bool, pass func() error) error 
 		return errors.New("the request has no inputs: send one for every column")
 	}
 	for c, name := range r.Columns() {
-		if strict && r.N > 0 && r.Count(c) == 0 && r.Kind(c) != dataset.ExtraColumn {
+		given := r.Count(c) > 0
+		if !given && items.hasIDs() && items.has(c) {
+			if given, err = items.fill(c, r.N); err != nil {
+				return err
+			}
+		}
+		if strict && r.N > 0 && !given && r.Kind(c) != dataset.ExtraColumn {
 			return fmt.Errorf("there is no input for column %q", name)
 		}
 	}

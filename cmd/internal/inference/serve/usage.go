@@ -30,10 +30,20 @@ func (u *usage) add(r *engine.Request) {
 	}
 	u.answered++
 	u.records += uint64(r.N)
-	u.read += s.Read.Sub(s.Begun)
-	u.wait += s.Taken.Sub(s.Read)
-	u.score += s.Scored.Sub(s.Taken)
-	u.write += now.Sub(s.Scored)
+	read, wait, score, write := spans(s, now)
+	u.read += read
+	u.wait += wait
+	u.score += score
+	u.write += write
+}
+
+// refuse counts a request that has waited in vain.
+func (u *usage) refuse(waited time.Duration) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.last = uint64(time.Now().UnixMilli())
+	u.failed++
+	u.lost += waited
 }
 
 func (u *usage) statistics(model, version string) *triton.Statistics {

@@ -179,15 +179,19 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 	began, read := time.Now(), "changes"
 	var m *engine.Model
 	err := export.ErrNoChanges
+	loader := engine.Loader{Listed: len(f.catalog) > 0, Cache: f.cache, Log: f.log}
+	if before != nil {
+		loader.Before = before.model
+	}
 	if before != nil && export.CompareModels(r.at, before.name, r.name) < 0 {
-		m, err = before.model.Next(ctx, r.at)
+		m, err = loader.Next(ctx, r.at)
 	}
 	if err != nil {
 		if !errors.Is(err, export.ErrNoChanges) && ctx.Err() == nil {
 			f.log.Warn("the whole model is copied, because the changes beside it cannot be applied", "model", f.name, "hash", before.model.Hash, "from", r.at, "error", err)
 		}
 		read = "all"
-		if m, err = engine.OpenCached(ctx, r.at, f.cache, f.log); err != nil {
+		if m, err = loader.Open(ctx, r.at); err != nil {
 			return nil, err
 		}
 	}
@@ -206,6 +210,9 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 	}
 	if err == nil && f.events != nil {
 		err = f.events.Prepare(ctx, m, before.model)
+	}
+	if err == nil && before != nil {
+		m.IndexLike(before.model)
 	}
 	if warning := m.CurrentCatalog().Warning(); warning != "" {
 		f.log.Warn(warning, "model", f.name)

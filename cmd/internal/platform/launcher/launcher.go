@@ -204,7 +204,7 @@ func (j *Job) Serving(namespace string) (*manifest.Serving, error) {
 		Name: j.Metadata.Name, Namespace: namespace, Image: l.Image, Model: l.Publish, Wait: true,
 		EnvSecret: l.EnvSecret, CASecret: l.CASecret, Issuer: l.Issuer, Labels: o.Labels, Patches: o.Patches,
 		Catalog: s.Catalog, Events: s.Events, EventsRedis: s.EventsRedis, Plain: s.Plain, Clients: s.AllowNamespace,
-		EventsFlush: time.Duration(s.EventsFlush) * time.Second, Split: s.Split, LogRequests: s.LogRequests, LogSample: s.LogSample,
+		EventsFlush: time.Duration(s.EventsFlush) * time.Second, Split: s.Split, SplitBy: s.SplitBy, LogRequests: s.LogRequests, LogSample: s.LogSample,
 		Least: least, Most: cmp.Or(s.Most, max(10, least)), CPU: cmp.Or(s.CPU, o.ServerCPU),
 		Memory: cmp.Or(int64(s.Memory)*gib, memory), TableCache: int64(s.TableCacheSize) * gib,
 	}, nil

@@ -1,0 +1,78 @@
+package serve
+
+import (
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestTheCatalogCompletesRecords(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "items.csv")
+	write := func(text string) {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("sku,tags,age\n1,a|b,3\n2,b,0.5\n")
+	plain := clicks(t)
+	c := Config{Listen: "127.0.0.1:0", GRPC: "127.0.0.1:0", Catalog: []string{file}, Log: slog.New(slog.DiscardHandler)}
+	c.Models = plain.Models
+	s, err := New(t.Context(), c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.close()
+	scores := func(s *Server, path, body string) []float32 {
+		var answer struct {
+			Predictions []float32
+			Outputs     []struct{ Data []float32 }
+		}
+		code, text := posted(s, path, body)
+		if err := json.Unmarshal([]byte(text), &answer); err != nil || code != http.StatusOK {
+			t.Fatalf("%s: %s", body, text)
+		}
+		if answer.Outputs != nil {
+			return answer.Outputs[0].Data
+		}
+		return answer.Predictions
+	}
+	same := func(path, short, whole string) {
+		t.Helper()
+		want := scores(plain, "/v1/predict", `{"context": {"user": 17}, "candidates": `+whole+`}`)
+		if got := scores(s, path, short); !slices.Equal(got, want) || want[0] == want[1] {
+			t.Errorf("%s gets %v, want %v", short, got, want)
+		}
+	}
+	const both = `[{"tags": "a|b", "age": 3}, {"tags": "b", "age": 0.5}]`
+	const ids = `{"context": {"user": 17}, "candidates": [{"sku": 1}, {"sku": "2"}]}`
+	same("/v1/predict", ids, both)
+	same("/v2/models/clicks/infer", `{"inputs": [{"name": "user", "datatype": "INT64", "shape": [1], "data": [17]},
+{"name": "sku", "datatype": "INT64", "shape": [2], "data": [1, 2]}]}`, both)
+	same("/v1/predict", `{"candidates": [{"sku": 1}, {}, {"sku": 9}, {"age": 7, "sku": 2}], "context": {"user": 17}}`,
+		`[{"tags": "a|b", "age": 3}, {}, {}, {"tags": "b", "age": 7}]`)
+	if code, text := posted(s, "/v1/predict", `{"strict": true, "records": [{"user": 17, "sku": 9}]}`); code != http.StatusBadRequest {
+		t.Errorf("a strict request for an unlisted item gets %s", text)
+	}
+
+	f := s.itemsOf
+	update := func(text string) error {
+		write(text)
+		files, err := f.catalogFiles(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return f.updateCatalogs(t.Context(), files)
+	}
+	if err := update("sku,age,tags\n2,0.25,b\n1,40,a\n"); err != nil {
+		t.Fatal(err)
+	}
+	if err := update("age,sku\n5,1\n"); err == nil || !strings.Contains(err.Error(), "first column") {
+		t.Errorf("with other ids: %v", err)
+	}
+	same("/v1/predict", ids, `[{"tags": "a", "age": 40}, {"tags": "b", "age": 0.25}]`)
+}

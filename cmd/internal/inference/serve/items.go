@@ -1,0 +1,82 @@
+package serve
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
+)
+
+// itemTable is the catalog of a server without a retrieval model.
+type itemTable struct {
+	items atomic.Pointer[engine.Catalog]
+	// files are those that were last read, and err is why they are not in service.
+	files []dataset.Arrived
+	err   error
+}
+
+// openItems chooses the catalog that completes requests for scores. Without a retrieval model, its first column has the ids.
+func (s *Server) openItems(ctx context.Context) error {
+	if len(s.Catalog) == 0 {
+		return nil
+	}
+	if able := s.retrievers(); len(able) > 0 {
+		s.itemsOf = s.models[able[0]]
+	} else {
+		f := s.models[slices.Min(slices.Collect(maps.Keys(s.models)))]
+		f.table = new(itemTable)
+		files, _ := f.catalogFiles(ctx) // reading them reports what is wrong
+		if err := f.loadTable(ctx, files); err != nil {
+			return err
+		}
+		s.itemsOf = f
+	}
+	columns := s.itemsOf.items().Columns
+	used := false
+	for _, f := range s.models {
+		read := f.standing.Load().current.model.Data.TowerColumns
+		if slices.ContainsFunc(append(read(true), read(false)...), func(name string) bool { return s.itemsOf.items().Column(name) >= 0 }) {
+			f.accept(columns[0])
+			used = true
+		}
+	}
+	if !used {
+		return fault.Input(fmt.Errorf("--catalog: no model reads any of its columns, which are %s", show.Clip(strings.Join(columns, ", "), 200)))
+	}
+	return nil
+}
+
+// items returns the catalog of the current version, or nil. The receiver may be nil too.
+func (f *followed) items() *engine.Catalog {
+	switch {
+	case f == nil:
+		return nil
+	case f.table != nil:
+		return f.table.items.Load()
+	}
+	return f.standing.Load().current.model.CurrentCatalog()
+}
+
+// loadTable reads some files, which were listed before.
+func (f *followed) loadTable(ctx context.Context, files []dataset.Arrived) error {
+	items, err := f.standing.Load().current.model.ReadItems(ctx, f.catalog, engine.CatalogText{Decimal: f.decimal})
+	if old := f.items(); err == nil && old != nil && old.Columns[0] != items.Columns[0] {
+		err = fmt.Errorf("its first column is now %q, but requests name their items in %q: put that first, or restart the server", items.Columns[0], old.Columns[0])
+	}
+	if err == nil {
+		f.table.items.Store(items)
+	}
+	if err == nil || !bucket.Passing(err, false) {
+		f.table.files = files
+		f.table.err = err
+	}
+	return err
+}
