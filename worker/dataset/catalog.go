@@ -36,7 +36,7 @@ type Catalog struct {
 
 	data    job.Data
 	values  *Values
-	reading reading
+	reading catalogReading
 	ids     IDs
 	// text has all cells, row by row, and starts says where each begins. The garbage collector need not scan these.
 	text   []byte
@@ -56,8 +56,8 @@ func ListCatalog(ctx context.Context, d job.Data) (*Catalog, error) {
 	return readCatalog(ctx, d, true, false)
 }
 
-// reading is what the cells and the Places of a catalog depend on, besides its files.
-type reading struct {
+// catalogReading is what the cells and the Places of a catalog depend on, besides its files.
+type catalogReading struct {
 	Rules                                        int
 	Format, Delimiter, Quotes, Decimal, Encoding string
 	Header                                       *bool
@@ -65,8 +65,8 @@ type reading struct {
 	ID                                           job.Field
 }
 
-func readingOf(d job.Data) reading {
-	r := reading{Rules: d.Rules, Format: d.Format, Delimiter: d.Delimiter, Quotes: d.Quotes, Decimal: d.Decimal, Encoding: d.Encoding,
+func readingOf(d job.Data) catalogReading {
+	r := catalogReading{Rules: d.Rules, Format: d.Format, Delimiter: d.Delimiter, Quotes: d.Quotes, Decimal: d.Decimal, Encoding: d.Encoding,
 		Header: d.Header, Missing: d.Missing, Columns: d.TowerColumns(true), ID: d.Fields[d.ItemID()]}
 	for _, f := range d.Fields {
 		if f.Key+f.Weights != "" {

@@ -176,7 +176,7 @@ func (t *Table) partitionOf(spec *lib.PartitionSpec, f lib.DataFile) partition {
 		}
 		text, shown := "", noValue
 		if value := values[field.FieldID]; value != nil {
-			text = field.Transform.ToHumanStr(value)
+			text = field.Transform.ToHumanStrType(nil, value) // the type would only add the zone, which is UTC
 			shown = url.QueryEscape(text)
 		}
 		p.folder += url.QueryEscape(field.Name) + "=" + shown + "/"
