@@ -3,7 +3,6 @@
 from collections.abc import Iterator
 from typing import Any
 
-import duckdb
 import numpy as np
 import pandas as pd
 from logs import LOGS, K, standard_error
@@ -28,6 +27,8 @@ def replay(server: Server, events: pd.DataFrame, queries: int) -> Iterator[dict[
 
 def join_clicks(sh: Shell) -> int:
     """Run the query of the manual, and return the clicks that it finds."""
+    import duckdb  # only who measures this table needs it
+
     script = "deploy/sql/click_rates.sql"
     sql = (ROOT / "docs/shop.md").read_text().split("```sql")[1].split("```")[0].replace(f".read {script}", (ROOT / script).read_text())
     for path in "log/", "events/", "ranker.parquet":
