@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"runtime/debug"
 	runtimemetrics "runtime/metrics"
 	"slices"
@@ -126,6 +127,7 @@ func settleHeap() {
 	if live[0].Value.Uint64() < uint64(engine.GarbageBytes())+largeHeap {
 		return
 	}
+	runtime.GC() // the pools of an unloaded version keep it alive for one collection
 	debug.FreeOSMemory()
 	runtimemetrics.Read(live)
 	if os.Getenv("GOGC") == "" {

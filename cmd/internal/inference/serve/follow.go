@@ -274,6 +274,7 @@ func (u *update) commit() {
 			u.log.Error("an unloaded model could not be closed", "model", u.name, "error", err)
 		}
 	}
+	u.dropped = nil // before settleHeap, which is to free them
 	if changed && u.events != nil {
 		u.events.Prune()
 	}
@@ -287,7 +288,7 @@ func (u *update) commit() {
 		}
 		u.log.Error(what, "model", u.name, "hash", is.current.model.Hash, "error", is.refused[at].why, "retry", is.refused[at].retry.Format(time.TimeOnly))
 	}
-	u.dropped, u.failed = nil, nil
+	u.failed = nil
 	u.metrics.step.WithLabelValues(u.name).Set(float64(is.current.model.Step))
 	u.metrics.stale.WithLabelValues(u.name).Set(float64(min(len(is.refused), 1)))
 }
