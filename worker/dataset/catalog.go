@@ -177,11 +177,14 @@ func (c *Catalog) Batch(items []int) (*Records, error) {
 	return r, c.batch(r, c.values.Another(), items, c.data.TowerColumns(true))
 }
 
+// cachedPiece is so few items that their embeddings stay in the cache of a core on their way through a tower.
+const cachedPiece = 256
+
 // EachBatch encodes many items in pieces, whose records are valid only during the call of use.
 func (c *Catalog) EachBatch(items []int, use func(piece []int, r *Records) error) error {
 	columns := c.data.TowerColumns(true)
 	values, r := c.values.Another(), new(Records)
-	for piece := range slices.Chunk(items, CatalogPiece) {
+	for piece := range slices.Chunk(items, cachedPiece) {
 		if err := c.batch(r, values, piece, columns); err != nil {
 			return fmt.Errorf("the catalog: %w", err)
 		}

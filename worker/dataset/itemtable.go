@@ -54,8 +54,11 @@ func ReadItemTable(ctx context.Context, d job.Data, all bool) (*ItemTable, error
 }
 
 func isPlainList(cell string) bool {
+	if !strings.HasPrefix(cell, "[") {
+		return false
+	}
 	var values []any
-	return strings.HasPrefix(cell, "[") && json.Unmarshal([]byte(cell), &values) == nil && !slices.ContainsFunc(values, func(v any) bool {
+	return json.Unmarshal([]byte(cell), &values) == nil && !slices.ContainsFunc(values, func(v any) bool {
 		_, object := v.(map[string]any)
 		_, list := v.([]any)
 		return object || list

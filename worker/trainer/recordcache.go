@@ -8,6 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/huge"
 )
 
 // RecordCache keeps what does not change from one epoch to the next: the indexed records with their transforms and
@@ -283,13 +284,13 @@ func (c *runCache) admit(s *slot, kept *keptLane) *keptSplit {
 		if placeBytes*r.split.Rows()+(4*floats+bytes)*r.expected/int64(b.N) > c.room {
 			return nil
 		}
-		c.splits[r.split] = &keptSplit{places: makeHuge[recordPlace](r.split.Rows())}
+		c.splits[r.split] = &keptSplit{places: huge.Make[recordPlace](int(r.split.Rows()))}
 		c.room -= placeBytes * r.split.Rows()
 	}
 	if int64(len(c.slab)) < floats {
 		// A slab takes a small share of the room, so its unused rest hardly ever displaces records.
 		lanes := min(r.expected/int64(b.N), min(slabBytes, c.room/8)/(4*floats))
-		c.slab = makeHuge[float32](max(1, lanes) * floats)
+		c.slab = huge.Make[float32](int(max(1, lanes) * floats))
 		c.room -= 4 * int64(len(c.slab))
 	}
 	kept.packed, c.slab = c.slab[:floats], c.slab[floats:]

@@ -13,6 +13,7 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/huge"
 )
 
 // InBatch is the loss of a retrieval task on batches. It is for one goroutine.
@@ -56,7 +57,9 @@ func ItemVectors(items *dataset.Items, towers func(*dataset.Batch) ([]float32, e
 			return nil, err
 		}
 		width := len(both) / piece.N / 2
-		all = slices.Grow(all, len(items.Places)*width-len(all))
+		if all == nil {
+			all = huge.Make[float32](len(items.Places) * width)[:0]
+		}
 		for pair := range slices.Chunk(both, 2*width) {
 			all = append(all, pair[width:]...)
 		}

@@ -128,16 +128,17 @@ var layers = map[string][]string{
 	"worker/dataset/internal/spelling":  {"worker/dataset/internal/decimal"},
 	"worker/dataset/internal/source":    {"worker/dataset/internal/decimal", "worker/dataset/internal/spelling", "worker/internal/parallel", "coordinator/job", "worker/dataset/internal/arrowipc", "worker/dataset/internal/cells", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/parquet", "worker/dataset/internal/place", "worker/dataset/internal/schema"},
 	"worker/dataset/internal/synthetic": {"compute/eval", "compute/kernel", "compute/random", "coordinator/job", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/schema", "worker/dataset/internal/source"},
-	"worker/trainer": {"compute/gemm", "ps/tracing", "shard", "compute/exact", "compute/supernet", "coordinator/search", "compute/random", "compute/kernel", "compute/optim", "compute/layer", "compute/model", "compute/eval",
+	"worker/trainer": {"worker/internal/huge", "compute/gemm", "ps/tracing", "shard", "compute/exact", "compute/supernet", "coordinator/search", "compute/random", "compute/kernel", "compute/optim", "compute/layer", "compute/model", "compute/eval",
 		"compute/embedding", "ps/wire", "ps/client", "coordinator/job", "worker/dataset"},
 	"worker": {"worker/analysis/gate", "worker/artifact", "worker/internal/events", "worker/internal/blend", "coordinator/report", "compute/kernel", "ps/bucket", "ps/tracing", "shard", "proto", "proto/identity", "compute/random", "compute/gemm", "compute/optim", "compute/model", "compute/eval",
 		"ps/wire", "ps/client", "coordinator/job", "coordinator/search", "coordinator/client", "worker/dataset", "worker/trainer"},
 
 	"worker/scoring":                   {"worker/scoring/engine", "worker/dataset"},
-	"worker/internal/blend":            {"worker/internal/radix", "worker/trainer", "coordinator/report", "compute/model", "worker/internal/nearest", "worker/internal/events", "worker/dataset", "coordinator/job", "compute/random", "compute/kernel"},
-	"worker/internal/events":           {"proto/text/show", "compute/random", "ps/export", "ps/checkpoint", "worker/dataset", "coordinator/job", "compute/kernel"},
+	"worker/internal/blend":            {"worker/internal/huge", "worker/internal/radix", "worker/trainer", "coordinator/report", "compute/model", "worker/internal/nearest", "worker/internal/events", "worker/dataset", "coordinator/job", "compute/random", "compute/kernel"},
+	"worker/internal/events":           {"worker/internal/huge", "proto/text/show", "compute/random", "ps/export", "ps/checkpoint", "worker/dataset", "coordinator/job", "compute/kernel"},
+	"worker/internal/huge":             {},
 	"worker/internal/radix":            {},
-	"worker/internal/nearest":          {"compute/kernel"},
+	"worker/internal/nearest":          {"worker/internal/huge", "compute/kernel"},
 	"worker/internal/parallel":         {},
 	"coordinator/frontier":             {"compute/kernel", "ps/checkpoint", "compute/eval", "coordinator/job"},
 	"worker/analysis/internal/distill": {"worker/artifact", "worker/artifact/untrained", "shard", "compute/embedding", "worker/dataset", "coordinator/job", "compute/optim", "compute/gemm", "compute/kernel", "coordinator/frontier", "worker/trainer", "worker/analysis/probe", "ps/client", "compute/model", "compute/random"},
@@ -215,7 +216,7 @@ var layers = map[string][]string{
 	"worker/artifact/untrained": {"worker/artifact", "compute/embedding", "compute/model", "compute/random", "coordinator/job", "ps/export", "ps/fsm", "ps/table", "shard", "worker/dataset"},
 	// serve reads requests and writes answers; its engine scores between.
 	"worker/scoring/internal/nearest":     {"compute/kernel"},
-	"worker/scoring/engine":               {"worker/internal/radix", "worker/scoring/internal/mapped", "worker/internal/nearest", "worker/internal/events", "worker/internal/blend", "compute/random", "worker/scoring/internal/nearest", "worker/artifact", "worker/artifact/untrained", "proto/fault", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+	"worker/scoring/engine":               {"worker/internal/huge", "worker/internal/radix", "worker/scoring/internal/mapped", "worker/internal/nearest", "worker/internal/events", "worker/internal/blend", "compute/random", "worker/scoring/internal/nearest", "worker/artifact", "worker/artifact/untrained", "proto/fault", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"worker/scoring/internal/mapped":      {"proto/text/show"},
 	"cmd/internal/inference/intake":       {"worker/scoring/engine", "worker/dataset", "coordinator/job", "ps/checkpoint", "proto/fault"},
 	"cmd/internal/inference/serve/triton": {},
@@ -337,7 +338,7 @@ var owners = map[string][]string{
 	"google.golang.org/api":                  {"ps/bucket"},
 	"github.com/aws/aws-sdk-go-v2":           {"ps/bucket"},
 	"golang.org/x/sync":                      {"coordinator/internal/continuous", "ps/fsm", "worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "ps/export", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli"},
-	"golang.org/x/sys":                       {"e2e/internal/manual", "ps/client", "worker/scoring/internal/mapped", "worker/trainer", "e2e/scale", "compute/kernel", "compute/gemm", "ps", "ps/export", "ps/newfile", "ps/table", "ps/replica", "deploy/local", "cmd/internal/reporting/progress", "cmd/internal/platform/process"},
+	"golang.org/x/sys":                       {"e2e/internal/manual", "ps/client", "worker/scoring/internal/mapped", "worker/internal/huge", "e2e/scale", "compute/kernel", "compute/gemm", "ps", "ps/export", "ps/newfile", "ps/table", "ps/replica", "deploy/local", "cmd/internal/reporting/progress", "cmd/internal/platform/process"},
 }
 
 // testModules are for tests only, of every package.

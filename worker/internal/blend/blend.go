@@ -13,6 +13,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/internal/events"
+	"github.com/fathom-train/fathom/worker/internal/huge"
 	"github.com/fathom-train/fathom/worker/internal/nearest"
 )
 
@@ -127,21 +128,27 @@ type Blender struct {
 
 // New returns one for a catalog. id names the item of each vector.
 func New(d job.Data, c *events.Counts, index *nearest.Index, id func(place int) string) *Blender {
-	b := &Blender{counts: c, index: index, ids: dataset.IDsOf(d), places: slices.Repeat([]int32{-1}, len(c.Items))}
+	b := &Blender{counts: c, index: index, ids: dataset.IDsOf(d), places: slices.Repeat([]int32{-1}, c.Len())}
 	b.numbers, b.chosen = c.Numbers(b.ids), nearest.NoneOf(index.Len())
 	b.keys = make([]uint64, index.Len())
-	b.stored = make([]counts, index.Len())
+	b.stored = huge.Make[counts](index.Len())
 	for place := range int32(index.Len()) {
 		key := b.ids.Key(id(int(place)))
 		n, counted := b.numbers[key]
 		if counted {
 			b.places[n] = place
-			b.stored[place] = countsOf(&c.Items[n])
 		} else { // the catalog is newer than the model
 			b.numbers[key] = int32(len(b.places))
 			b.places = append(b.places, place)
 		}
 		b.keys[place] = key
+	}
+	for n, place := range b.places[:c.Len()] { // in the order of the file
+		if place >= 0 {
+			b.stored[place] = countsOf(c.Popularity(int32(n)))
+		}
+	}
+	for place := range int32(index.Len()) {
 		if b.Chosen(int(place)) {
 			b.chosen.Add(int(place))
 		}
@@ -228,7 +235,7 @@ func (b *Blender) tally(t *tallies, history []int32) (scale [2]float32) {
 		if len(history)-i > neighborEvents {
 			continue
 		}
-		for _, other := range b.neighbors(n) {
+		for other := range b.counts.Neighbors(n) {
 			if place := b.places[other.Item]; place >= 0 {
 				to := &t.of(place).neighbors
 				to[0], to[1] = to[0]+float32(near[0]*other.Share), to[1]+float32(near[1]*other.Share)
@@ -237,13 +244,6 @@ func (b *Blender) tally(t *tallies, history []int32) (scale [2]float32) {
 		scale, near = [2]float32{scale[0] + near[0], scale[1] + near[1]}, [2]float32{float32(near[0] * 0.75), float32(near[1] * 0.97)}
 	}
 	return scale
-}
-
-func (b *Blender) neighbors(number int32) []events.Neighbor {
-	if int(number) >= len(b.counts.Items) {
-		return nil
-	}
-	return b.counts.Items[number].Neighbors
 }
 
 // Candidate is an item with the inputs of its score.

@@ -14,10 +14,17 @@ import (
 func TestEachSourceGetsItsItemsIntoTheList(t *testing.T) {
 	// The log has a to e. The catalog has lost e, and gained n. Only c points where the user's vector does.
 	const catalog = "abcdn"
-	counts := &events.Counts{Items: []events.Item{
-		{ID: "a", Total: 90, Recent: 1, Neighbors: []events.Neighbor{{Item: 3, Share: 0.6}, {Item: 4, Share: 0.4}}},
-		{ID: "b", Total: 20, Recent: 9}, {ID: "c", Total: 9, Recent: 3}, {ID: "d", Total: 5, Recent: 2}, {ID: "e", Total: 99, Recent: 99},
+	item := func(id string, total, recent float32, near ...events.Neighbor) events.Item {
+		return events.Item{ID: id, Popularity: events.Popularity{Total: total, Recent: recent}, Neighbors: near}
+	}
+	counted := events.Counted{Items: []events.Item{
+		item("a", 90, 1, events.Neighbor{Item: 3, Share: 0.6}, events.Neighbor{Item: 4, Share: 0.4}),
+		item("b", 20, 9), item("c", 9, 3), item("d", 5, 2), item("e", 99, 99),
 	}}
+	counts, err := counted.Counts()
+	if err != nil {
+		t.Fatal(err)
+	}
 	index := nearest.New([]float32{0, 1, 0, 1, 1, 0, 0, 1, 0, 1}, 2)
 	b := New(job.Data{Rules: job.RulesDefault}, counts, index, func(place int) string { return catalog[place : place+1] })
 	for _, c := range []struct {

@@ -19,7 +19,7 @@ const (
 
 type counts [kinds]float32
 
-func countsOf(item *events.Item) counts {
+func countsOf(item events.Popularity) counts {
 	c := counts{item.Total, item.Recent, item.Latest}
 	copy(c[ofTrend:], item.Trend[:])
 	return c

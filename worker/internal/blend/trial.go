@@ -192,7 +192,7 @@ func (a *asking) replay(ctx context.Context, all []question) error {
 		var sent []Choice
 		for ; len(stream) > 0 && stream[0].Time < q.time; stream = stream[1:] {
 			e := stream[0]
-			sent = append(sent, Choice{User: e.User, Item: a.ids.Key(a.counts.Items[e.Item].ID), Time: e.Time, Weight: min(1, weights[e.Action]) * float32(e.Users)})
+			sent = append(sent, Choice{User: e.User, Item: a.ids.Key(a.counts.ID(e.Item)), Time: e.Time, Weight: min(1, weights[e.Action]) * float32(e.Users)})
 		}
 		live.Add(sent)
 		q.candidates = candidates(q.Query)

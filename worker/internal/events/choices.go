@@ -20,9 +20,11 @@ type choice struct {
 }
 
 // Weights returns that of each action. See job.Events.Weight.
-func (c *Counts) Weights(e *job.Events) []float32 {
-	weights := make([]float32, len(c.Actions))
-	for i, action := range c.Actions {
+func (c *Counts) Weights(e *job.Events) []float32 { return weightsOf(c.Actions, e) }
+
+func weightsOf(actions []string, e *job.Events) []float32 {
+	weights := make([]float32, len(actions))
+	for i, action := range actions {
 		weights[i] = e.Weight(action)
 	}
 	return weights

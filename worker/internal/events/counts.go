@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/worker/internal/huge"
 )
 
 const (
@@ -119,10 +120,10 @@ func (w *piece) count(ctx context.Context, step int) error {
 	if step == len(w.Periods)-1 {
 		name = CountsFile
 	}
-	sums := make([]sums, len(w.names.Items))
+	sums := huge.Make[sums](w.names.Len())
 	var links []link
 	// The counts of a step serve only its queries, which need the neighbors of their own histories.
-	wanted := slices.Repeat([]bool{name == CountsFile}, len(w.names.Items))
+	wanted := slices.Repeat([]bool{name == CountsFile}, w.names.Len())
 	sampled := false
 	err := w.allUsers(ctx)(func(user uint64, history []Event) error {
 		first, l, before, credit := int32(len(links)), link{}, int64(math.MinInt64), float32(0)
@@ -162,23 +163,24 @@ func (w *piece) count(ctx context.Context, step int) error {
 	if err != nil {
 		return err
 	}
-	for i, s := range sums {
-		item := &w.names.Items[i]
+	counted := Counted{Actions: w.names.Actions, Items: make([]Item, len(sums)), Span: &p.Span}
+	for i := range sums {
+		s, item := &sums[i], &counted.Items[i]
+		item.ID = w.names.ID(int32(i))
 		item.Total = float32(s.total)
 		item.Recent, item.Latest = s.recent.count(), s.latest.count()
 		for k, users := range s.trend {
 			item.Trend[k] = users.count()
 		}
 	}
-	w.names.Span = &p.Span
-	if err := w.names.findNeighbors(ctx, links, wanted); err != nil {
+	if err := counted.findNeighbors(ctx, links, wanted); err != nil {
 		return err
 	}
-	return w.Folder.create(ctx, name, w.names.write)
+	return w.Folder.create(ctx, name, counted.write)
 }
 
 // findNeighbors adds up one item's neighbors at a time, so that the pairs are never all in memory. Predecessors count half.
-func (c *Counts) findNeighbors(ctx context.Context, links []link, wanted []bool) error {
+func (c *Counted) findNeighbors(ctx context.Context, links []link, wanted []bool) error {
 	last, previous := slices.Repeat([]int32{-1}, len(c.Items)), make([]int32, len(links))
 	for i, l := range links {
 		previous[i], last[l.item] = last[l.item], int32(i)

@@ -131,15 +131,22 @@ func TestAnUpdateSkipsWhatTheModelHas(t *testing.T) {
 	}
 }
 
+func itemsOf(c *Counts) (all []Item) {
+	for n := range int32(c.Len()) {
+		all = append(all, Item{c.ID(n), c.Popularity(n), slices.Collect(c.Neighbors(n))})
+	}
+	return all
+}
+
 func TestEarlyCountsLackTheNewestEvents(t *testing.T) {
 	_, f := records(t, nil, nil, []string{"u,a,0,", "u,b,4,", "u,c,4,", "v,d,4,", "w,d,4,", "u,d,9,"})
 	queries := must(f.HeldOut(t.Context()))[0]
 	c := must(queries.Counts(t.Context(), false))
 	var got []string
-	for _, item := range c.Items {
+	for _, item := range itemsOf(c) {
 		got = append(got, fmt.Sprintf("%s %v %.2f", item.ID, item.Total, item.Recent))
 		for _, n := range item.Neighbors {
-			got = append(got, fmt.Sprintf("%s>%s 1/%.1f", item.ID, c.Items[n.Item].ID, 1/n.Share))
+			got = append(got, fmt.Sprintf("%s>%s 1/%.1f", item.ID, c.ID(n.Item), 1/n.Share))
 		}
 	}
 	want := []string{"a 1 0.00", "a>b 1/7.0", "a>c 1/7.0", "b 1 0.00", "b>a 1/11.0", "c 1 0.00", "c>a 1/11.0", "d 2 2.00"}
@@ -156,7 +163,7 @@ func TestOneUserMakesNoTrend(t *testing.T) {
 	_, f := records(t, nil, nil, log)
 	c := must(must(f.HeldOut(t.Context()))[0].Counts(t.Context(), true))
 	item := func(id string) Item {
-		return c.Items[slices.IndexFunc(c.Items, func(i Item) bool { return i.ID == id })]
+		return itemsOf(c)[slices.IndexFunc(itemsOf(c), func(i Item) bool { return i.ID == id })]
 	}
 	lone, pair := item("lone"), item("pair")
 	if lone.Total != 2 || lone.Trend[0] > 0.01 || lone.Latest > 0.01 || lone.Trend[3] != 1 {
@@ -179,7 +186,7 @@ func TestAVisitToAnItemIsOneChoice(t *testing.T) {
 	for row, err := range dataset.Texts(t.Context(), d, []string{"item", d.Weight, job.HistoryItems}) {
 		got = append(got, strings.ReplaceAll(strings.Join(must(row, err), " "), `"`, ""))
 	}
-	for _, item := range must(f.counts(t.Context(), CountsFile)).Items {
+	for _, item := range itemsOf(must(f.counts(t.Context(), CountsFile))) {
 		got = append(got, fmt.Sprint(item.ID, item.Total))
 	}
 	if slices.Sort(got); !slices.Equal(got, []string{"a 1 [a,a,d]", "a 5 []", "a2", "b0", "c0", "d 1 [a,a]", "d1"}) {
@@ -264,10 +271,16 @@ func TestBadLogs(t *testing.T) {
 
 func FuzzFiles(f *testing.F) {
 	var counts bytes.Buffer
-	must(0, (&Counts{[]string{""}, []Item{{ID: "a", Total: 1, Neighbors: []Neighbor{{0, 0.5}}}}, &Span{1, 2}}).write(&counts))
+	must(0, (&Counted{[]string{""}, []Item{{ID: "a", Popularity: Popularity{Total: 1}, Neighbors: []Neighbor{{0, 0.5}}}}, &Span{1, 2}}).write(&counts))
 	f.Add(counts.Bytes(), appendUser(nil, 7, []Event{{Time: -5}, {Time: 9, Newest: true}}))
 	f.Fuzz(func(t *testing.T, counts, file []byte) {
 		c, err := parseCounts(counts)
+		if err == nil {
+			items := itemsOf(c)
+			if again := itemsOf(must((&Counted{c.Actions, items, c.Span}).Counts())); !reflect.DeepEqual(again, items) {
+				t.Errorf("%v is read back as %v", items, again)
+			}
+		}
 		users, _ := ParseUsers(file, c) // a damaged file has none
 		for i := 0; i < users.Len() && err == nil; i++ {
 			if history, err := users.At(i); err == nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/huge"
 )
 
 // Folder is a job.EventsFolder that is complete, or an artifact.
@@ -78,7 +79,9 @@ func (f *Folder) counts(ctx context.Context, name string) (*Counts, error) {
 func LoadCounts(ctx context.Context, of *export.About, name string) (c *Counts, err error) {
 	file, free, err := of.Load(ctx, name)
 	if err == nil {
-		c, err = parseCounts(file)
+		kept := huge.Make[byte](len(file)) // only now, because a damaged manifest may give any size
+		copy(kept, file)
+		c, err = parseCounts(kept)
 	}
 	return c, errors.Join(err, free())
 }

@@ -46,34 +46,7 @@ type Event struct {
 	Newest bool
 }
 
-// Counts has the items of the log and of the catalog.
-type Counts struct {
-	Actions []string
-	Items   []Item
-	// Span is that of the counted events. It is nil in counts without a Trend.
-	Span *Span
-}
-
-// Item is what the log says of one.
-type Item struct {
-	ID string
-	// Total counts its choices. In Recent they fade with time, and in Latest faster.
-	Total, Recent, Latest float32
-	Neighbors             []Neighbor
-	// Trend counts its users, with each of the HalfLives. In all fading counts, no user weighs more than the next one.
-	Trend [len(HalfLives)]float32
-}
-
-// Neighbor is an item with its share of what is chosen near another one.
-type Neighbor struct {
-	Item  int32
-	Share float32
-}
-
 var errDamaged = errors.New("the counts or histories of the event log are damaged")
-
-// countMax is more than any sound count.
-const countMax = 1e20
 
 // decoder reads zeros after the first fault.
 type decoder struct {
@@ -81,11 +54,16 @@ type decoder struct {
 	err  error
 }
 
+func (d *decoder) fail() {
+	d.rest = nil
+	d.err = errDamaged
+}
+
 // below reads a number that is less than a bound.
 func (d *decoder) below(bound uint64) uint64 {
 	x, n := binary.Uvarint(d.rest)
 	if n <= 0 || x >= bound {
-		d.rest, d.err = nil, errDamaged
+		d.fail()
 		return 0
 	}
 	d.rest = d.rest[n:]
@@ -96,112 +74,11 @@ func (d *decoder) length() int { return int(d.below(uint64(len(d.rest)))) }
 
 func (d *decoder) bytes(n int) (b []byte) {
 	if n > len(d.rest) {
-		d.rest, d.err = nil, errDamaged
+		d.fail()
 		return make([]byte, n)
 	}
 	b, d.rest = d.rest[:n], d.rest[n:]
 	return b
-}
-
-func (d *decoder) count() float32 {
-	x := math.Float32frombits(binary.LittleEndian.Uint32(d.bytes(4)))
-	if !(x >= 0 && x < countMax) {
-		d.err = errDamaged
-	}
-	return x
-}
-
-// neighbors reads those of an item. They are most of a file, so it keeps its place in a variable.
-func (d *decoder) neighbors(to []Neighbor, items int) {
-	rest := d.rest
-	for k := range to {
-		item, n := binary.Uvarint(rest)
-		if n <= 0 || item >= uint64(items) || len(rest) < n+4 {
-			d.rest, d.err = nil, errDamaged
-			return
-		}
-		share := math.Float32frombits(binary.LittleEndian.Uint32(rest[n:]))
-		if !(share >= 0 && share < countMax) {
-			d.err = errDamaged
-		}
-		to[k] = Neighbor{int32(item), share}
-		rest = rest[n+4:]
-	}
-	d.rest = rest
-}
-
-// neighborRoom has the neighbors of many items in one allocation, which spares the garbage collector a million.
-type neighborRoom []Neighbor
-
-func (r *neighborRoom) take(n int) []Neighbor {
-	if n > len(*r) {
-		*r = make([]Neighbor, max(n, 1<<14))
-	}
-	taken := (*r)[:n:n]
-	*r = (*r)[n:]
-	return taken
-}
-
-func appendText(b []byte, text string) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
-}
-
-func appendCount(b []byte, x float32) []byte {
-	return binary.LittleEndian.AppendUint32(b, math.Float32bits(x))
-}
-
-func (c *Counts) write(w io.Writer) error {
-	b := binary.AppendUvarint(nil, uint64(len(c.Actions)))
-	for _, action := range c.Actions {
-		b = appendText(b, action)
-	}
-	_, err := w.Write(binary.AppendUvarint(b, uint64(len(c.Items))))
-	for i := 0; i < len(c.Items) && err == nil; i++ {
-		item := &c.Items[i]
-		b = appendCount(appendCount(appendCount(appendText(b[:0], item.ID), item.Total), item.Recent), item.Latest)
-		b = binary.AppendUvarint(b, uint64(len(item.Neighbors)))
-		for _, n := range item.Neighbors {
-			b = appendCount(binary.AppendUvarint(b, uint64(n.Item)), n.Share)
-		}
-		_, err = w.Write(b)
-	}
-	if err != nil || c.Span == nil {
-		return err
-	}
-	err = binary.Write(w, binary.LittleEndian, c.Span)
-	for i := 0; i < len(c.Items) && err == nil; i++ {
-		b = b[:0]
-		for _, users := range c.Items[i].Trend {
-			b = appendCount(b, users)
-		}
-		_, err = w.Write(b)
-	}
-	return err
-}
-
-func parseCounts(file []byte) (*Counts, error) {
-	d := decoder{rest: file}
-	c := &Counts{Actions: make([]string, d.length())}
-	for i := range c.Actions {
-		c.Actions[i] = string(d.bytes(d.length()))
-	}
-	c.Items = make([]Item, d.length())
-	var room neighborRoom
-	for i := range c.Items {
-		c.Items[i] = Item{ID: string(d.bytes(d.length())), Total: d.count(), Recent: d.count(), Latest: d.count()}
-		c.Items[i].Neighbors = room.take(d.length())
-		d.neighbors(c.Items[i].Neighbors, len(c.Items))
-	}
-	if len(d.rest) == 0 {
-		return c, d.err
-	}
-	c.Span = &Span{int64(binary.LittleEndian.Uint64(d.bytes(8))), int64(binary.LittleEndian.Uint64(d.bytes(8)))}
-	for i := range c.Items {
-		for k := range HalfLives {
-			c.Items[i].Trend[k] = d.count()
-		}
-	}
-	return c, d.err
 }
 
 // userHead is the size of a user's key and of the length of the events.
@@ -224,7 +101,7 @@ func appendUser(b []byte, user uint64, history []Event) []byte {
 func (c *Counts) parseEvents(to []Event, text []byte) ([]Event, error) {
 	d, at := decoder{rest: text}, int64(0)
 	for len(d.rest) > 0 {
-		step, item, kind := d.below(math.MaxUint64), d.below(uint64(len(c.Items))), d.below(2*uint64(len(c.Actions)))
+		step, item, kind := d.below(math.MaxUint64), d.below(uint64(c.Len())), d.below(2*uint64(len(c.Actions)))
 		at += int64(step>>1) ^ -int64(step&1)
 		to = append(to, Event{at, int32(item), uint16(kind >> 1), kind&1 == 1})
 	}
@@ -303,7 +180,7 @@ type History struct{ Items, Actions []string }
 // Named appends events to a History.
 func (c *Counts) Named(h History, events []Event) History {
 	for _, e := range events {
-		h.Items, h.Actions = append(h.Items, c.Items[e.Item].ID), append(h.Actions, c.Actions[e.Action])
+		h.Items, h.Actions = append(h.Items, c.ID(e.Item)), append(h.Actions, c.Actions[e.Action])
 	}
 	return h
 }

@@ -51,7 +51,7 @@ func (f *Folder) HeldOut(ctx context.Context) (steps []Step, err error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := ParseUsers(text, &Counts{Actions: names.Actions, Items: make([]Item, len(names.Items))})
+	file, err := ParseUsers(text, names)
 	entries, each := make([][]int, len(f.Steps)+1), 2
 	if f.Update == nil {
 		each = 1

@@ -155,6 +155,9 @@ type piece struct {
 	keys    []uint64
 	weights []float32
 	sorted  sorted
+	// rows has that of each item in the catalog, once readCatalog was called.
+	catalog *dataset.ItemTable
+	rows    [][]string
 	// chunks counts those that it has written.
 	chunks int
 }

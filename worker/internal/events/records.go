@@ -161,23 +161,37 @@ func CompareInBasket(user, a, b uint64) int {
 // noItem is the item of the one record of an update without choices.
 const noItem = -1
 
-// writeRecords joins choices with the catalog, and gives each the last n events of its history.
-func (w *piece) writeRecords(ctx context.Context, name string, n int, records iter.Seq2[choice, []Event]) error {
+// readCatalog reads it once for all records of a piece.
+func (w *piece) readCatalog(ctx context.Context) (err error) {
+	if w.catalog != nil {
+		return nil
+	}
 	d := w.Job.Spec.Data
-	catalog, err := dataset.ReadItemTable(ctx, d.Records(w.Folder.Location), false)
-	if err != nil {
+	if w.catalog, err = dataset.ReadItemTable(ctx, d.Records(w.Folder.Location), false); err != nil {
 		return err
 	}
-	rows, listed, width := make([][]string, len(w.names.Items)), catalog.Rows, len(catalog.Columns)
-	for i, item := range w.names.Items { // both are sorted by key
-		if len(listed) > 0 && listed[0][0] == item.ID {
-			rows[i], listed = listed[0], listed[1:]
+	w.rows = make([][]string, w.names.Len())
+	listed := w.catalog.Rows
+	for i := range w.rows { // both are sorted by key
+		id := w.names.ID(int32(i))
+		if len(listed) > 0 && listed[0][0] == id {
+			w.rows[i], listed = listed[0], listed[1:]
 		} else {
-			rows[i] = []string{item.ID}
+			w.rows[i] = []string{id}
 		}
 	}
+	return nil
+}
+
+// writeRecords joins choices with the catalog, and gives each the last n events of its history.
+func (w *piece) writeRecords(ctx context.Context, name string, n int, records iter.Seq2[choice, []Event]) error {
+	if err := w.readCatalog(ctx); err != nil {
+		return err
+	}
+	d := w.Job.Spec.Data
+	catalog, width := *w.catalog, len(w.catalog.Columns)
 	if d.Events.Weighted() {
-		catalog.Columns = append(catalog.Columns, job.ChoiceWeight)
+		catalog.Columns = append(slices.Clip(catalog.Columns), job.ChoiceWeight)
 	}
 	return w.Folder.create(ctx, name, func(to io.Writer) error {
 		return catalog.Write(to, []string{job.HistoryItems, job.HistoryActions}[:len(d.TowerColumns(false))], func(add func([]string, ...[]string) error) error {
@@ -185,7 +199,7 @@ func (w *piece) writeRecords(ctx context.Context, name string, n int, records it
 			row := make([]string, width+1)
 			for c, earlier := range records {
 				if clear(row); c.Item != noItem {
-					copy(row, rows[c.Item])
+					copy(row, w.rows[c.Item])
 				}
 				if d.Events.Weighted() {
 					row[width] = strconv.FormatFloat(float64(c.weight), 'g', -1, 32)

@@ -88,7 +88,7 @@ func (w *piece) each(ctx context.Context, found map[uint64]bool, f func(e datase
 	err = w.Earlier.read(ctx, UsersFile, func(r io.Reader) error {
 		return was.eachUser(r, func(user uint64, history []Event) error {
 			for _, e := range history {
-				if err := take(dataset.Event{User: user, Item: keys[e.Item], ItemID: was.Items[e.Item].ID, Action: was.Actions[e.Action], Time: e.Time}); err != nil {
+				if err := take(dataset.Event{User: user, Item: keys[e.Item], ItemID: was.ID(e.Item), Action: was.Actions[e.Action], Time: e.Time}); err != nil {
 					return err
 				}
 			}
@@ -104,16 +104,16 @@ func (w *piece) each(ctx context.Context, found map[uint64]bool, f func(e datase
 }
 
 func (c *Counts) keys(ids dataset.IDs) []uint64 {
-	keys := make([]uint64, len(c.Items))
+	keys := make([]uint64, c.Len())
 	for i := range keys {
-		keys[i] = ids.Key(c.Items[i].ID)
+		keys[i] = ids.Key(c.ID(int32(i)))
 	}
 	return keys
 }
 
 // Numbers returns the places of the items by their keys.
 func (c *Counts) Numbers(ids dataset.IDs) map[uint64]int32 {
-	numbers := make(map[uint64]int32, len(c.Items))
+	numbers := make(map[uint64]int32, c.Len())
 	for i, key := range c.keys(ids) {
 		numbers[key] = int32(i)
 	}
@@ -205,7 +205,7 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	at.noteSurvey(&s, d.Events, listed)
 	at.note(unlisted, "items of the log that are never recommended, because the catalog lacks them")
 	at.Removes = slices.Contains(slices.Collect(maps.Values(s.Removed)), true)
-	names := &Counts{Actions: slices.Sorted(maps.Keys(s.Actions))}
+	names := &Counted{Actions: slices.Sorted(maps.Keys(s.Actions)), Items: make([]Item, 0, len(s.Items))}
 	for _, key := range slices.Sorted(maps.Keys(s.Items)) {
 		names.Items = append(names.Items, Item{ID: s.Items[key]})
 	}
@@ -219,7 +219,7 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	}
 	// A job that e942a15f has begun names its folder by the first part of the digest.
 	first := fmt.Sprintf("%.16x", sum.Sum(nil))
-	fmt.Fprintln(sum, "fathom events 2", names.Weights(d.Events), removed)
+	fmt.Fprintln(sum, "fathom events 2", weightsOf(names.Actions, d.Events), removed)
 	if at.Folder.Digest = fmt.Sprintf("%.16x", sum.Sum(nil)); d.Events.Digest == first {
 		at.Folder.Digest = first
 	}

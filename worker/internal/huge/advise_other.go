@@ -1,5 +1,5 @@
 //go:build !linux
 
-package trainer
+package huge
 
-func makeHuge[T float32 | recordPlace](n int64) []T { return make([]T, n) }
+func advise([]byte) {}

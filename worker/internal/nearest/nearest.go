@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/worker/internal/huge"
 )
 
 // Index is a set of vectors. It is safe for concurrent use.
@@ -45,7 +46,7 @@ func New(vectors []float32, width int) *Index {
 		x.scales[d] = max(x.scales[d], math.Float32frombits(bits)/codeMax)
 		inverses[d] = 1 / x.scales[d]
 	}
-	x.codes = make([]uint8, (x.Len()+chunk-1)/chunk*chunk*len(x.scales))
+	x.codes = huge.Make[uint8]((x.Len() + chunk - 1) / chunk * chunk * len(x.scales))
 	codes, lost := make([]float32, width), make([]float32, width)
 	for i := range x.Len() {
 		to := x.codes[(i-i%kernel.CodeBlock)*len(x.scales)+i%kernel.CodeBlock*4:]

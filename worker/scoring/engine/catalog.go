@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/internal/blend"
+	"github.com/fathom-train/fathom/worker/internal/huge"
 	"github.com/fathom-train/fathom/worker/internal/nearest"
 )
 
@@ -73,7 +74,8 @@ func (m *Model) newCatalog(ctx context.Context, items *dataset.Catalog) (*Catalo
 // vectorsOf computes those of the items that the current catalog lacks, or describes in another way.
 func (m *Model) vectorsOf(ctx context.Context, items *dataset.Catalog) ([]float32, error) {
 	width, old, columns := m.Head.Logits/2, m.CurrentCatalog(), m.Data.TowerColumns(true)
-	vectors, changed := make([]float32, items.Len()*width), nearest.AllOf(items.Len())
+	vectors := huge.Make[float32](items.Len() * width)
+	changed := nearest.AllOf(items.Len())
 	if old != nil {
 		var pairs [][2]int
 		for _, name := range columns {

@@ -209,7 +209,7 @@ func (l *eventLog) lacking(stored []events.Event, fresh []Event, b *blend.Blende
 func (l *eventLog) merged(user uint64, stored []events.Event, fresh []Event, b *blend.Blender) []numbered {
 	all, outside := make([]numbered, len(stored), len(stored)+len(fresh)), 0
 	for i, e := range stored {
-		all[i] = numbered{Event{l.counts.Items[e.Item].ID, l.counts.Actions[e.Action], e.Time}, e.Item}
+		all[i] = numbered{Event{l.counts.ID(e.Item), l.counts.Actions[e.Action], e.Time}, e.Item}
 		if l.about.Span != nil && l.about.Span.Outside(e.Time) { // these come first, whatever their times say
 			outside = i + 1
 		}
