@@ -15,7 +15,7 @@ def check(step):
 for day in 0, 1, 1, 2:
     write_deltalake("table", clicks(day), mode="append", partition_by=["day"])
 check("appends")
-DeltaTable("table").delete("\"user\" in (3, 4, 5)")
+DeltaTable("table").delete('"user" in (3, 4, 5)')
 write_deltalake("table", clicks(1, 200), mode="overwrite", predicate="day = '2026-03-02'")
 check("a deletion and an overwrite")
 merge = DeltaTable("table").merge(clicks(0, 350).assign(clicked=1)[250:], "s.id = t.id", source_alias="s", target_alias="t")
