@@ -1,7 +1,6 @@
 """The manual's loop: serve, log, join the clicks, train a ranker, and compare two of them."""
 
 import json
-import os
 import subprocess
 import urllib.request
 from pathlib import Path
@@ -11,13 +10,15 @@ import numpy as np
 import pandas as pd
 from conftest import serving
 
+from fathom._command import binary
+
 ROOT = Path(__file__).parents[3]
 SCRIPT = "deploy/sql/click_rates.sql"
 LOGGED = ["--log-requests", "log", "--log-sample", "1"]
 
 
 def run(command):
-    done = subprocess.run([os.environ["FATHOM_BINARY"], *command.split()], capture_output=True, text=True, check=False)
+    done = subprocess.run([binary(), *command.split()], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     return " ".join(done.stdout.split())
 
