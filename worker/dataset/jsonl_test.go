@@ -95,7 +95,7 @@ func TestBadJSONLines(t *testing.T) {
 		`{"label": [1]}`:                         `column "label" takes one value`,
 		`{"label": 1, "f": 1, "f": 2}`:           `the member "f" is there twice`,
 		`{"label": 1, "f": {"os": "ios"}}`:       `name one of its members, such as "f.os"`,
-		`{"label": 1, "f": [[1, 2]]}`:            `column "f" has "[1, 2]" in a list`,
+		`{"label": 1, "f": [[1, 2]]}`:            `column "f" has "[1,2]" in a list`,
 		`{"x": ` + strings.Repeat("[", 100_000):  "nested more than 64 deep",
 		`{"x": "` + strings.Repeat("a", 1<<20+1): "the line is longer than 1048576 bytes",
 	} {

@@ -332,7 +332,10 @@ func SortableDate(text, order string) (string, error) {
 }
 
 // ListItems splits a list that was written as one text, such as ['a', 'b'].
-func ListItems(text string) (items []string, ok bool) { return spelling.Items(text) }
+func ListItems(text string) (items []string, ok bool) {
+	list, ok := spelling.ParseList(text)
+	return list.Texts(), ok
+}
 
 // DecimalPoint returns the text that is read for a value where job.Data.Decimal is a comma; ok is false if it is refused.
 func DecimalPoint(text string) (_ string, ok bool) {

@@ -54,7 +54,7 @@ func (h *hints) take(e *encode.Encoder, r *cells.Records) {
 		at := cells.TextOf(a)
 		for row := 0; at != nil && !f.Numeric && !f.Words && !f.Sequence && !f.Bracketed && !f.Forms.Has(spelling.Text) && row < min(a.Len(), hintRows); row++ {
 			if v := at(row); a.IsValid(row) && bytes.HasPrefix(v, []byte{'['}) {
-				if items, ok := spelling.Items(string(v)); ok && len(items) > 1 {
+				if list, ok := spelling.ParseList(string(v)); ok && len(list.Items) > 1 {
 					found.Lists[f.Name] = string(v)
 					break
 				}

@@ -17,6 +17,9 @@ import (
 // Entry is a key of a map, or a position in a vector, with its number. That is NaN for a null.
 type Entry = spelling.Entry
 
+// ParseTree reads a list or an object, however a program has printed it. ok is false for any other text.
+func ParseTree(text string) (n spelling.Node, ok bool) { return spelling.ParseTree(text) }
+
 // ParseEntries reads a map or a vector as a field with job.Field.Key does.
 func ParseEntries(text string, vector bool) ([]Entry, error) {
 	return encode.ParseEntries(text, vector, nil)

@@ -56,8 +56,8 @@ func itemsOf(x Value) (items []Value, ok bool) {
 	if len(x.text) > printedBytesMax {
 		return nil, false
 	}
-	texts, ok := spelling.Items(string(x.text))
-	for _, text := range texts {
+	list, ok := spelling.ParseList(string(x.text))
+	for _, text := range list.Texts() {
 		items = append(items, Text([]byte(text)))
 	}
 	return items, ok

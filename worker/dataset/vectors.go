@@ -263,12 +263,12 @@ func (v *vectorReader) read(r *cells.Records) error {
 func splitVectors(a arrow.Array) (_ *array.List, row int) {
 	lists := array.NewListBuilder(memory.DefaultAllocator, arrow.BinaryTypes.String)
 	for row := range a.Len() {
-		items, ok := spelling.Items(cells.Shown(a, row))
+		list, ok := spelling.ParseList(cells.Shown(a, row))
 		if !ok {
 			return nil, row
 		}
 		lists.Append(true)
-		lists.ValueBuilder().(*array.StringBuilder).AppendValues(items, nil)
+		lists.ValueBuilder().(*array.StringBuilder).AppendValues(list.Texts(), nil)
 	}
 	return lists.NewListArray(), 0
 }

@@ -118,7 +118,7 @@ var layers = map[string][]string{
 	"worker/dataset/internal/tokens":    {"compute/kernel"},
 	"worker/dataset":                    {"worker/dataset/internal/decimal", "ps/bucket", "worker/dataset/internal/tokens", "worker/internal/parallel", "worker/dataset/internal/parquet", "compute/model", "worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
 	"worker/dataset/internal/block":     {"compute/kernel", "shard"},
-	"worker/dataset/internal/cells":     {"worker/dataset/internal/decimal", "worker/dataset/internal/fault"},
+	"worker/dataset/internal/cells":     {"worker/dataset/internal/decimal", "worker/dataset/internal/spelling", "worker/dataset/internal/fault"},
 	"worker/dataset/internal/derive":    {"compute/embedding", "coordinator/job", "shard", "worker/dataset/internal/block", "worker/dataset/internal/fault"},
 	"worker/dataset/internal/encode":    {"worker/dataset/internal/decimal", "worker/dataset/internal/tokens", "compute/embedding", "worker/dataset/internal/spelling", "compute/random", "coordinator/job", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/schema"},
 	"worker/dataset/internal/fault":     {"proto/text", "worker/dataset/internal/place"},

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"strconv"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/fathom-train/fathom/proto/text/show"
@@ -82,12 +81,16 @@ func (d *reader) pair(c int, list string) error {
 		d.items = append(d.items, dataset.Text([]byte(list)))
 		return nil
 	}
-	entries, err := dataset.ParseEntries(list, false)
-	if err != nil || list[1] == '[' && !strings.HasPrefix(strings.TrimSpace(list[2:]), `"`) {
+	n, ok := dataset.ParseTree(list)
+	if !ok {
 		return errNested
 	}
-	d.items = append(d.items, dataset.Text([]byte(entries[0].Key)))
-	d.weights = append(d.weights, entries[0].Number)
+	entry, _, ok := n.Weighted(0)
+	if !ok {
+		return errNested
+	}
+	d.items = append(d.items, dataset.Text([]byte(entry.Key)))
+	d.weights = append(d.weights, entry.Number)
 	return nil
 }
 

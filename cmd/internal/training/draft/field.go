@@ -1,7 +1,6 @@
 package draft
 
 import (
-	"encoding/json"
 	"fmt"
 	"math"
 	"regexp"
@@ -109,11 +108,6 @@ func (d *Draft) freeName(like string) string {
 	return name
 }
 
-// lists reports whether the values are lists or maps, however they are written.
-func (c *column) lists() bool {
-	return c.list() || c.bracketed() || c.json && !c.every(func(t string) bool { return t[0] != '[' && t[0] != '{' || !json.Valid([]byte(t)) })
-}
-
 // fieldsOf decides what becomes of a column. kind is what the user has said, or empty.
 func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 	f := field{Field: job.Field{Name: c.name}, of: c, given: kind != ""}
@@ -145,7 +139,7 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 	case d.data.Events == nil && c.hasTags():
 		return c.held.tagFields(f), nil
 	case c.lists():
-		f = c.listField(f)
+		f = d.asLists(f)
 	case c.isTime():
 		return d.timeFields(f, s), nil
 	case !c.numeric():
@@ -177,7 +171,7 @@ func (d *Draft) givenFields(f field, kind string, s *sample) ([]field, error) {
 	case kind == typeText:
 		return []field{f.asText()}, nil
 	case kind == typeCategorical && c.lists():
-		return []field{c.listField(f)}, nil
+		return []field{d.asLists(f)}, nil
 	case kind == typeCategorical:
 		f.why = "by --type"
 		return []field{f}, nil

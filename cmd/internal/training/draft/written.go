@@ -1,7 +1,6 @@
 package draft
 
 import (
-	"encoding/json"
 	"fmt"
 	"math"
 	"regexp"
@@ -165,91 +164,4 @@ func (c *column) span() time.Duration {
 	}
 	values := c.values()
 	return day(slices.Max(values)).Sub(day(slices.Min(values)))
-}
-
-// bracketed reports whether the values are lists in one text, such as ['a', 'b'].
-func (c *column) bracketed() bool {
-	plain := false // one name in brackets may be a placeholder such as [deleted]
-	return c.every(func(t string) bool {
-		items, ok := dataset.ListItems(t)
-		plain = plain || len(items) != 1 || strings.ContainsAny(t, `'"`)
-		return ok
-	}) && plain
-}
-
-// weightMax is the size from which on a number is no weight, but a time or an id.
-const weightMax = 1e6
-
-// listsParsed is how many different lists tell what a column holds.
-const listsParsed = 10_000
-
-// listField decides what becomes of a column of lists or maps.
-func (c *column) listField(f field) field {
-	var items []string
-	var first string // the name of the member that is the value of a pair
-	pairs, heaviest, numbers := false, 0.0, true
-	weigh := func(v any) {
-		w, ok := v.(float64)
-		pairs, heaviest, numbers = true, max(heaviest, math.Abs(w)), numbers && ok
-	}
-	for _, t := range c.values()[:min(len(c.counts), listsParsed)] {
-		var object map[string]any
-		var list []json.RawMessage
-		switch {
-		case json.Unmarshal([]byte(t), &object) == nil:
-			for _, v := range object {
-				weigh(v)
-			}
-		case json.Unmarshal([]byte(t), &list) == nil && len(list) > 0 && (list[0][0] == '{' || list[0][0] == '['):
-			for _, e := range list {
-				name, weight := pairOf(e)
-				first = name
-				weigh(weight)
-			}
-		default:
-			some, _ := dataset.ListItems(t)
-			items = append(items, some...)
-		}
-	}
-	all := newColumn(c.name, "", items)
-	f.why = "lists"
-	switch typed := c.list(); {
-	case pairs && !typed && !c.json, pairs && !numbers:
-		return f.leave("nested lists or objects, which are not values with weights")
-	case pairs && heaviest >= weightMax && first != "" && !strings.HasPrefix(c.stored, "map<") && first != "key":
-		f.Column, f.why = c.name+"."+first, fmt.Sprintf("lists of pairs; their second numbers, up to %.3g, are no weights and are not read", heaviest)
-	case pairs && heaviest >= weightMax:
-		return f.leave("a map whose numbers, up to %.3g, are too large to be weights", heaviest)
-	case pairs:
-		f.why = fmt.Sprintf("lists of values with weights of up to %.4g", heaviest)
-	case all.numeric() && !all.whole && !f.given:
-		return f.leave("lists of fractions whose lengths differ, so they are neither ids nor vectors")
-	case all.isTime() && !f.given:
-		return f.leave("lists of times")
-	case !typed && !c.json:
-		f.Forms, f.why = "list", "lists written as text in brackets"
-	}
-	return f
-}
-
-// pairOf takes {"item": "a", "weight": 2} or ["a", 2] apart. The weight is nil for any other JSON.
-func pairOf(element []byte) (first string, weight any) {
-	var tokens []any
-	for d := json.NewDecoder(strings.NewReader(string(element))); len(tokens) < 7; {
-		t, err := d.Token()
-		if err != nil { // its end
-			break
-		}
-		tokens = append(tokens, t)
-	}
-	if len(tokens) == 4 && element[0] == '[' {
-		if _, text := tokens[1].(string); text {
-			return "", tokens[2]
-		}
-	}
-	if len(tokens) == 6 && element[0] == '{' {
-		first, _ = tokens[1].(string)
-		return first, tokens[4]
-	}
-	return "", nil
 }

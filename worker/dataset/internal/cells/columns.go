@@ -1,10 +1,10 @@
 package cells
 
 import (
-	"strings"
-
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
 
 // Member returns what lies within depth structs of one field each, as a plain column. It is null where any of the
@@ -40,34 +40,37 @@ func Member(a arrow.Array, depth int) (arrow.Array, error) {
 	return PlainArray(array.MakeFromData(data))
 }
 
-// Usable reports whether a field can read a column of this type: values, lists of values, maps of values, and lists of pairs with
-// a number in them.
-func Usable(t arrow.DataType) bool {
-	list, ok := valueType(t).(arrow.ListLikeType)
-	if !ok {
-		return isValue(t)
+// Example returns the tree of a cell that a column of some type could have.
+func Example(t arrow.DataType) (n spelling.Node) {
+	switch t := valueType(t).(type) {
+	case arrow.ListLikeType:
+		return spelling.Node{Kind: spelling.Array, Items: []spelling.Node{Example(t.Elem())}}
+	case *arrow.StructType:
+		n.Kind = spelling.Object
+		for _, f := range t.Fields() {
+			member := Example(f.Type)
+			member.Name = f.Name
+			n.Items = append(n.Items, member)
+		}
+	case arrow.NestedType: // a union
+		n.Kind = spelling.Object
+	default:
+		n.Kind = spelling.Bare
+		if IsText(t) {
+			n.Kind = spelling.Word
+		} else if isNumber(t) {
+			n.Text = "1"
+		}
 	}
-	pair, ok := list.Elem().(*arrow.StructType)
-	if !ok || pair.NumFields() != 2 {
-		return isValue(list.Elem())
-	}
-	first, second := pair.Field(0).Type, pair.Field(1).Type
-	return isValue(first) && isValue(second) && (isNumber(second) || isNumber(first) && IsText(second) || IsMapEntry(pair))
+	return n
 }
 
-// IsMapEntry reports whether a type is the struct in which a map has a key and its value.
-func IsMapEntry(t arrow.DataType) bool {
-	pair, ok := t.(*arrow.StructType)
-	return ok && pair.NumFields() == 2 && pair.Field(0).Name == "key" && pair.Field(1).Name == "value"
-}
-
-// KeyOfPair returns which field of a pair is its key: the one that is named so, or else the first. names may be nil.
-func KeyOfPair(pair arrow.DataType, names []string) int {
-	first, second := pair.(*arrow.StructType).Field(0).Name, pair.(*arrow.StructType).Field(1).Name
-	if len(names) == 2 && strings.EqualFold(first, names[1]) && strings.EqualFold(second, names[0]) || first == "value" && second == "key" {
-		return 1
+// Weighted returns the values and the weights in the elements of lists, as spelling.Node.Weighted does for one. Plain elements have no weights.
+func Weighted(elements arrow.Array) (values, weights arrow.Array) {
+	if pair, ok := elements.(*array.Struct); ok && pair.NumField() == 2 {
+		return pair.Field(0), pair.Field(1)
 	}
-	return 0
+	return elements, nil
 }
 
 // IsText reports whether a column of this type has texts or bytes.
@@ -79,11 +82,6 @@ func IsText(t arrow.DataType) bool {
 func isNumber(t arrow.DataType) bool {
 	id := valueType(t).ID()
 	return arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id)
-}
-
-func isValue(t arrow.DataType) bool {
-	_, nested := valueType(t).(arrow.NestedType)
-	return !nested
 }
 
 // valueType returns the type of the values of a dictionary or of runs, and any other type as it is.

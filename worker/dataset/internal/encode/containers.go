@@ -68,9 +68,13 @@ func (e *Encoder) entriesOf(f *schema.Field, a arrow.Array) func(row int) []spel
 	_, last := l.ValueOffsets(l.Len() - 1)
 	values := array.NewSlice(l.ListValues(), first, last)
 	var keys arrow.Array
-	if pair, ok := values.(*array.Struct); ok && pair.NumField() == 2 {
-		key := cells.KeyOfPair(pair.DataType(), f.Pair)
-		keys, values = pair.Field(key), pair.Field(1-key)
+	if pair, ok := values.(*array.Struct); ok {
+		key, value, ok := cells.Example(pair.DataType()).PairAt(f.Pair)
+		if !ok {
+			return asText
+		}
+		keys = pair.Field(key)
+		values = pair.Field(value)
 	}
 	numbers, err := e.Floats(values)
 	if err != nil || (keys == nil) != (f.Size > 0) { // the text tells what is wrong, if anything is
@@ -129,20 +133,17 @@ func (e *Encoder) TextEntries(row int, f *schema.Field, text string) (entries []
 
 // ParseEntries reads the text of a map or a vector.
 func ParseEntries(text string, vector bool, pair []string) (entries []spelling.Entry, err error) {
-	if !vector {
-		entries, ok := spelling.Entries(text, pair...)
-		if !ok {
-			return nil, fmt.Errorf(`%s is no map: write it as {"a": 0.5, "b": 2} or a:0.5|b:2, with decimal points`, fault.Clip(text))
+	if vector {
+		entries, ok := spelling.ParseVector(text).Entries()
+		if !ok || spelling.MixesSeparators(text) {
+			return nil, fmt.Errorf("%s is no complete vector: write it as [0.5, 2], with decimal points", fault.Clip(text))
 		}
 		return entries, nil
 	}
-	mixed := spelling.MixesSeparators(text)
-	for at, item := range spelling.VectorItems(text) {
-		x, ok := spelling.ParseNumber(item)
-		if !ok || mixed {
-			return nil, fmt.Errorf("%s is no complete vector: write it as [0.5, 2], with decimal points", fault.Clip(text))
-		}
-		entries = append(entries, spelling.Entry{Key: strconv.Itoa(at), Number: x})
+	n, isMap := spelling.ParseMap(text, pair)
+	entries, ok := n.Entries()
+	if !isMap || !ok {
+		return nil, fmt.Errorf(`%s is no map: write it as {"a": 0.5, "b": 2} or a:0.5|b:2, with decimal points`, fault.Clip(text))
 	}
 	return entries, nil
 }

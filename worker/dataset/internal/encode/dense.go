@@ -83,9 +83,9 @@ func (e *Encoder) VectorFits(row int, in *schema.Dense, numbers int) bool {
 // TextVector reads a vector such as "[0.5, 1]", "0.5 1" or "0.5|1". It leaves dst as it is if there is none.
 func (e *Encoder) TextVector(row int, in *schema.Dense, dst []float32, text string) {
 	numbers, absent := 0, false
-	for _, item := range spelling.VectorItems(text) {
+	for _, item := range spelling.ParseVector(text).Items {
 		if numbers < len(dst) {
-			dst[numbers] = e.DenseNumber(row, in, e.TextNumber(row, &in.Field, cells.UnsafeBytes(item)))
+			dst[numbers] = e.DenseNumber(row, in, e.TextNumber(row, &in.Field, cells.UnsafeBytes(item.Text)))
 		}
 		numbers, absent = numbers+1, numbers == 0 && dst[0] != dst[0] // such as NULL
 	}

@@ -53,11 +53,9 @@ func (e *Encoder) encodeList(i int, f *schema.Field, c *Column, l array.ListLike
 func (e *Encoder) listElements(i int, f *schema.Field, l array.ListLike) (keys []shard.Key, weights []float64, first int64, err error) {
 	first, _ = l.ValueOffsets(0)
 	_, last := l.ValueOffsets(l.Len() - 1)
-	child := array.NewSlice(l.ListValues(), first, last)
-	values := arrow.Array(child)
-	if pair, ok := child.(*array.Struct); ok && pair.NumField() == 2 {
-		values = pair.Field(0)
-		w, err := e.Floats(pair.Field(1))
+	values, numbers := cells.Weighted(array.NewSlice(l.ListValues(), first, last))
+	if numbers != nil {
+		w, err := e.Floats(numbers)
 		if err != nil {
 			return nil, nil, 0, fmt.Errorf("weights: %w", err)
 		}

@@ -96,13 +96,13 @@ func (e *Encoder) Infinite(row int, f *schema.Field, x float64) float64 {
 // onlyWeights returns, for a numeric field of a libffm file, the value of the
 // one feature that a line has for it.
 func (e *Encoder) onlyWeights(f *schema.Field, l array.ListLike) ([]float64, error) {
-	pair, ok := l.ListValues().(*array.Struct)
-	if !ok || pair.NumField() != 2 {
+	_, numbers := cells.Weighted(l.ListValues())
+	if numbers == nil {
 		return nil, errors.New("a numeric field takes one number, and this has lists of them: store each in a column of its own")
 	}
-	weights, ok := pair.Field(1).(*array.Float64)
+	weights, ok := numbers.(*array.Float64)
 	if !ok {
-		return nil, cells.Unsupported(pair.Field(1))
+		return nil, cells.Unsupported(numbers)
 	}
 	e.numbers = slices.Grow(e.numbers[:0], l.Len())[:l.Len()]
 	for r := range e.numbers {

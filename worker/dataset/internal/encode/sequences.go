@@ -54,7 +54,8 @@ func SplitEvents(text, separator string) (events []string, ok bool) {
 	case text == "":
 		return nil, true
 	case text[0] == '[':
-		return spelling.Items(text)
+		list, ok := spelling.ParseList(text)
+		return list.Texts(), ok
 	case separator == "":
 		return []string{text}, true
 	}

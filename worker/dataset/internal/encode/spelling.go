@@ -47,15 +47,16 @@ func (e *Encoder) encodeSpelled(i int, f *schema.Field, c *Column, a arrow.Array
 
 // AddBracketed adds the values in a row's text to a column: those of a list such as [a, b], or else the text itself.
 func (e *Encoder) AddBracketed(row, i int, f *schema.Field, c *Column, text string) {
-	items, ok := spelling.Items(text)
+	list, ok := spelling.ParseList(text)
 	if !ok {
-		if items = []string{text}; strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {
+		list.Items = []spelling.Node{{Kind: spelling.Word, Text: text}}
+		if strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {
 			e.Fault(row, 1+f.Col, "%s is not a complete list, such as [a, b]", fault.Clip(text))
 		}
 	}
 	e.items = e.items[:0]
-	for _, item := range items {
-		e.items = append(e.items, e.TextKey(row, i, f, cells.UnsafeBytes(item)))
+	for _, item := range list.Items {
+		e.items = append(e.items, e.TextKey(row, i, f, cells.UnsafeBytes(item.Cell())))
 	}
 	e.AddItems(row, i, f, c, e.items, nil)
 }
@@ -68,10 +69,7 @@ func (e *Encoder) Observe(forms *spelling.Forms, f *schema.Field, a arrow.Array)
 	switch a := cells.Entries(a).(type) {
 	case array.ListLike:
 		forms.Add(spelling.List)
-		items := a.ListValues()
-		if pair, ok := items.(*array.Struct); ok && pair.NumField() == 2 {
-			items = pair.Field(0)
-		}
+		items, _ := cells.Weighted(a.ListValues())
 		e.Observe(forms, f, items)
 	default:
 		if a.NullN() == a.Len() || forms.Has(spelling.Text) {

@@ -26,13 +26,9 @@ func ValueTexts(f *schema.Field, a arrow.Array, r int) []string {
 	}
 	if l, ok := a.(array.ListLike); ok {
 		var texts []string
-		child := l.ListValues()
-		part := 0 // of a {feature, value} pair: the value for a numeric field
-		if f.Numeric {
-			part = 1
-		}
-		if pair, ok := child.(*array.Struct); ok && pair.NumField() == 2 {
-			child = pair.Field(part)
+		child, weights := cells.Weighted(l.ListValues())
+		if f.Numeric && weights != nil { // of a libffm file
+			child = weights
 		}
 		for lo, hi := l.ValueOffsets(r); lo < hi; lo++ {
 			texts = append(texts, ValueTexts(f, child, int(lo))...)
@@ -48,8 +44,8 @@ func ValueTexts(f *schema.Field, a arrow.Array, r int) []string {
 	if text == "" {
 		return nil
 	}
-	if items, ok := spelling.Items(text); ok && f.Bracketed {
-		return items
+	if list, ok := spelling.ParseList(text); ok && f.Bracketed {
+		return list.Texts()
 	}
 	if f.Separator == "" {
 		return []string{text}
@@ -59,7 +55,7 @@ func ValueTexts(f *schema.Field, a arrow.Array, r int) []string {
 
 // entryNames returns the values that a weighted field takes of a map.
 func entryNames(f *schema.Field, text string) (names []string) {
-	entries, _ := spelling.Entries(text, f.Pair...) // a bad record has no values
+	entries, _ := ParseEntries(text, false, f.Pair) // a bad record has no values
 	for _, entry := range entries {
 		if !f.Without[f.Hash.String(entry.Key)] && !math.IsNaN(entry.Number) {
 			names = append(names, entry.Key)

@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
 
 // column is a column of a Parquet or Arrow file, or a field of a struct in one.
@@ -46,10 +47,15 @@ func namesOf(columns []column) []string {
 	return names
 }
 
+// isColumn reports whether a field can read such cells: scalars, and lists of scalars or of pairs.
+func isColumn(n spelling.Node) bool {
+	return !n.Nested() || n.Kind == spelling.Array && (!n.Items[0].Nested() || n.Items[0].IsPair())
+}
+
 // unusable says why no field can read column i, and is empty if one can.
 func unusable(columns []column, i int) string {
 	c := &columns[i]
-	if c.typ != nil && cells.Usable(c.typ) {
+	if c.typ != nil && isColumn(cells.Example(c.typ)) {
 		return ""
 	}
 	for _, field := range columns[i:] {

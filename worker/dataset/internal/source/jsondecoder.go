@@ -11,7 +11,6 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
-	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
@@ -170,7 +169,12 @@ func (j *jsonDecoder) take(c *jsonColumn, read *jsonRead, f *found) error {
 		return fmt.Errorf("column %q takes one value, and this is %s", read.name, fault.Clip(string(v)))
 	default:
 		c.beginLists(read.separator)
-		return j.items(c, read.name, v)
+		j.value.read(v)
+		tree, err := j.value.tree()
+		if err != nil {
+			return err
+		}
+		return c.container(read.name, tree)
 	}
 	return nil
 }
@@ -191,50 +195,49 @@ func scalar(v []byte) []byte {
 	return v
 }
 
-// entry is an element of a list or a member of an object, with its value as JSON.
-type entry struct{ name, value []byte }
-
-// entries takes a valid list or object apart.
-func (j *jsonDecoder) entries(v []byte) (all []entry, err error) {
-	p := &j.value
-	p.read(v)
+// tree reads the value that comes next.
+func (p *jsonParser) tree() (n spelling.Node, err error) {
+	switch p.PeekKind() {
+	case '[':
+		n.Kind = spelling.Array
+	case '{':
+		n.Kind = spelling.Object
+	case '"':
+		n.Kind = spelling.Word
+	case '0', 't', 'f':
+		n.Kind = spelling.Bare
+	}
+	if !n.Nested() {
+		v, err := p.ReadValue()
+		if err == nil {
+			n.Text = string(scalar(v))
+		}
+		return n, err
+	}
 	err = p.each(func(name []byte) error {
-		name = bytes.Clone(name)
-		value, err := p.ReadValue()
-		all = append(all, entry{name, v[int(p.InputOffset())-len(value) : p.InputOffset()]})
+		kept := string(name)
+		item, err := p.tree()
+		item.Name = kept
+		n.Items = append(n.Items, item)
 		return err
 	})
-	return all, err
+	return n, err
 }
 
-// items adds the values of a list, or of an object of weights. An element may be a pair of a value and its weight, which
-// is how programs write the maps and the lists of structs of a Parquet file.
-func (j *jsonDecoder) items(c *jsonColumn, column string, v []byte) error {
-	all, err := j.entries(v)
-	if err != nil {
-		return err
-	}
-	for _, e := range all {
-		switch kind := e.value[0]; {
-		case v[0] == '{':
-			if !c.weightedItem(e.name, e.value) {
-				return fmt.Errorf("column %q is an object: name one of its members, such as %q", column, column+"."+string(e.name))
-			}
-		case kind != '{' && kind != '[':
-			c.item(scalar(e.value), 1)
+// container adds the values of a list, or of an object of weights.
+func (c *jsonColumn) container(column string, n spelling.Node) error {
+	for i, item := range n.Items {
+		entry, weighted, ok := n.Weighted(i)
+		switch {
+		case ok:
+			c.item(cells.UnsafeBytes(entry.Key), entry.Number)
+			c.weighted = c.weighted || weighted
+		case n.Kind == spelling.Object:
+			return fmt.Errorf("column %q is an object: name one of its members, such as %q", column, column+"."+item.Name)
+		case item.Kind == spelling.Object && len(item.Items) > 0:
+			return fmt.Errorf("column %q is a list of objects: name one of their members, such as %q", column, column+"."+item.Items[0].Name)
 		default:
-			pair, err := j.entries(e.value)
-			if err != nil {
-				return err
-			}
-			if len(pair) == 2 && (pair[0].value[0] == '"' || kind == '{' && pair[0].value[0] != '{' && pair[0].value[0] != '[') &&
-				c.weightedItem(scalar(pair[0].value), pair[1].value) {
-				continue
-			}
-			if kind == '{' && len(pair) > 0 {
-				return fmt.Errorf("column %q is a list of objects: name one of their members, such as %q", column, column+"."+string(pair[0].name))
-			}
-			return fmt.Errorf("column %q has %s in a list, want a value or a pair of a value and its weight", column, fault.Clip(string(e.value)))
+			return fmt.Errorf("column %q has %s in a list, want a value or a pair of a value and its weight", column, fault.Clip(string(item.AppendJSON(nil))))
 		}
 	}
 	return nil
@@ -243,16 +246,6 @@ func (j *jsonDecoder) items(c *jsonColumn, column string, v []byte) error {
 func (c *jsonColumn) item(v []byte, weight float64) {
 	c.features.add(v)
 	c.values = append(c.values, weight)
-}
-
-// weightedItem adds a value, and reports whether its weight is a number.
-func (c *jsonColumn) weightedItem(v, weight []byte) bool {
-	w, err := decimal.Parse(string(weight), 64)
-	if err == nil {
-		c.item(v, w)
-		c.weighted = true
-	}
-	return err == nil
 }
 
 func (c *jsonColumn) split(text []byte, separator string) {

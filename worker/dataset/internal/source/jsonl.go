@@ -309,15 +309,19 @@ func (m *member) isMap() bool {
 	return spelling.AreKeys(n, m.entries, m.objects) && (n > mapMembers || !slices.ContainsFunc(m.children, func(c *member) bool { return c.other }))
 }
 
-// isPairs reports whether the values are lists of structs that a Parquet file would have as one column: with two members, of which
-// one is a number, or which are a map's.
+// isPairs reports whether the values are lists of structs that are one column, as in a Parquet file.
 func (m *member) isPairs() bool {
-	if !m.listed || len(m.children) != 2 || m.entries != 2*m.objects {
-		return false
+	element := spelling.Node{Kind: spelling.Object}
+	for _, c := range m.children {
+		example := spelling.Node{Kind: spelling.Bare, Name: strings.TrimPrefix(c.path, m.path+"."), Text: "1"}
+		if c.objects > 0 || c.listed {
+			example.Kind = spelling.Array
+		} else if c.other {
+			example.Kind = spelling.Word
+		}
+		element.Items = append(element.Items, example)
 	}
-	first, second := m.children[0], m.children[1]
-	plain := first.objects+second.objects == 0 && !first.listed && !second.listed
-	return plain && (!first.other || !second.other || m.byName["key"] != nil && m.byName["value"] != nil)
+	return m.listed && m.entries == 2*m.objects && element.IsPair()
 }
 
 // fixed returns the path of the first member of the objects at a path, if there are several and all have the same members.

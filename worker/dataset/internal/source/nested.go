@@ -87,10 +87,7 @@ func (s storedShape) leadsInto(column string) bool {
 		return i >= 0
 	}
 	typ := s.columns[i].typ
-	if list, ok := typ.(arrow.ListLikeType); ok {
-		return cells.IsMapEntry(list.Elem())
-	}
-	return typ != nil && cells.IsText(typ)
+	return typ != nil && (cells.IsText(typ) || cells.Example(typ).IsMap())
 }
 
 // openNested is openFormat, and makes the columns that the file has in another shape.

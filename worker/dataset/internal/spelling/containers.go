@@ -1,6 +1,7 @@
 package spelling
 
 import (
+	"cmp"
 	"math"
 	"regexp"
 	"slices"
@@ -10,62 +11,102 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
-// Entry is a name with a number, which is NaN for a null.
-type Entry struct {
-	Key    string
-	Number float64
+// A field knows whether its cells are lists, vectors or maps. The functions here give such a cell to the parser, also where its
+// writer has left the brackets out.
+
+// ParseList reads a list of scalars. Brackets within square ones are letters, as in [Heat (1995), [REC]].
+func ParseList(text string) (n Node, ok bool) {
+	text = strings.TrimSpace(text)
+	if len(text) >= 2 && text[0] == '[' && text[len(text)-1] == ']' {
+		n, ok = parseInside(text[1:len(text)-1], Array, true)
+	} else {
+		n, ok = ParseTree(text)
+	}
+	broken := func(item Node) bool { return item.Nested() || item.Text == "..." } // NumPy leaves the middle of long arrays out
+	if !ok || n.Kind != Array && len(n.Items) > 0 || slices.ContainsFunc(n.Items, broken) {
+		return Node{}, false
+	}
+	n.Kind = Array
+	return n, true
 }
 
 var (
-	// scalarCall matches how NumPy 2 prints a number inside a list or a dict, and vectorCall how it, PyTorch and Spark print an array.
-	scalarCall = regexp.MustCompile(`np\.\w+\(([^()]*)\)`)
-	vectorCall = regexp.MustCompile(`^[A-Za-z][\w.]*\(\s*\[([^\]]*)\][^\[]*\)$|^(?:c|WrappedArray|ArraySeq)\((.*)\)$`)
-	// sparseVector matches those of Spark, as (4,[0,2],[0.5,1.5]).
-	sparseVector = regexp.MustCompile(`^\((\d{1,4}), ?\[([\d, ]*)\], ?\[([^\]]*)\]\)$`)
+	// constructor matches how programs name the type of a vector, as in DenseVector([0.5, 1]) or c(0.5, 1).
+	constructor = regexp.MustCompile(`^(?:[A-Za-z][\w.]*(\(\s*\[)|(?:c|WrappedArray|ArraySeq)\()`)
+	// sparseVector matches the start of one of Spark's, as (4,[0,2],[0.5,1.5]).
+	sparseVector = regexp.MustCompile(`^\(\d{1,4}, ?\[`)
 	// decimalComma matches a comma between digits.
 	decimalComma = regexp.MustCompile(`\d,\d`)
 )
 
-func withoutCalls(text string) string {
-	if strings.Contains(text, "np.") {
-		text = scalarCall.ReplaceAllString(text, "$1")
+// ParseVector reads a vector such as [0.5, 1], {0.5,1}, array([0.5, 1. ]) or 0.5|1 as a list of scalars. A broken one is a list of its
+// whole text, which is no number.
+func ParseVector(text string) Node {
+	text = withoutCalls(text)
+	var named []string
+	if strings.HasSuffix(text, ")") {
+		named = constructor.FindStringSubmatch(text)
 	}
-	return strings.TrimSpace(text)
+	n, ok := Node{}, false
+	if named == nil {
+		n, ok = parseInside(text, Array, false)
+	} else if n, ok = parseValue(text[strings.IndexByte(text, '('):]); ok && named[1] != "" {
+		n = n.Items[0] // a type or a device may follow
+	}
+	if ok && len(n.Items) == 1 && len(n.Items[0].Items) == 3 && sparseVector.MatchString(text) {
+		n, ok = n.Items[0].writtenOut()
+	}
+	if !ok {
+		return Node{Kind: Array, Items: []Node{{Kind: Word, Text: text}}}
+	}
+	return n.flattened()
 }
+
+// writtenOut returns the vector that a size, some places and their numbers stand for.
+func (n Node) writtenOut() (Node, bool) {
+	size, _ := strconv.Atoi(n.Items[0].Text) // it has up to four digits
+	places, numbers := n.Items[1].flattened().Items, n.Items[2].flattened().Items
+	items := slices.Repeat([]Node{{Kind: Bare, Text: "0"}}, size)
+	for i, place := range places {
+		at, err := strconv.Atoi(place.Text)
+		if err != nil || at < 0 || at >= size || i >= len(numbers) {
+			return Node{}, false
+		}
+		items[at] = numbers[i]
+	}
+	return Node{Kind: Array, Items: items}, len(places) == len(numbers)
+}
+
+// flattened returns the numbers of a vector as one list. It may be a matrix, and have blanks, bars or semicolons between its numbers.
+func (n Node) flattened() Node {
+	for len(n.Items) == 1 && n.Items[0].Kind == Array {
+		n = n.Items[0]
+	}
+	isSeveral := func(item Node) bool { return item.Kind != Bare || strings.ContainsFunc(item.Text, separatesNumbers) }
+	if !slices.ContainsFunc(n.Items, isSeveral) {
+		return n
+	}
+	flat := Node{Kind: Array}
+	for _, item := range n.Items {
+		switch {
+		case item.Kind == Array:
+			flat.Items = append(flat.Items, item.flattened().Items...)
+		case item.Kind == Word && !strings.ContainsAny(item.Text, `'"`): // the whole vector may be in quotes
+			flat.Items = append(flat.Items, ParseVector(item.Text).Items...)
+		default:
+			for text := range strings.FieldsFuncSeq(cmp.Or(item.Text, item.Cell()), separatesNumbers) {
+				flat.Items = append(flat.Items, Node{Kind: Bare, Text: text})
+			}
+		}
+	}
+	return flat
+}
+
+func separatesNumbers(r rune) bool { return r <= ' ' || r == ';' || r == '|' || r == '"' }
 
 // MixesSeparators reports whether a vector or a map seems to have decimal commas, which would be taken for separators.
 func MixesSeparators(text string) bool {
 	return strings.ContainsAny(text, ";| ") && !strings.ContainsAny(text, ".(") && decimalComma.MatchString(text)
-}
-
-// VectorItems splits a vector as programs print it, such as [0.5, 1], {0.5,1}, array([0.5, 1. ]) or 0.5|1.
-func VectorItems(text string) []string {
-	text = withoutCalls(text)
-	if strings.HasSuffix(text, ")") {
-		if parts := sparseVector.FindStringSubmatch(text); parts != nil {
-			return denseItems(parts)
-		}
-		text = vectorCall.ReplaceAllString(text, "$1$2")
-	}
-	return strings.FieldsFunc(text, func(r rune) bool { return r <= ' ' || strings.ContainsRune(`[](){},;|"`, r) })
-}
-
-// denseItems writes out a match of sparseVector. A broken one stays a single item, which is no number.
-func denseItems(parts []string) []string {
-	size, _ := strconv.Atoi(parts[1]) // it has up to four digits
-	items := slices.Repeat([]string{"0"}, size)
-	places, numbers := VectorItems(parts[2]), VectorItems(parts[3])
-	if len(places) != len(numbers) {
-		return parts[:1]
-	}
-	for i, place := range places {
-		at, err := strconv.Atoi(place)
-		if err != nil || at >= size {
-			return parts[:1]
-		}
-		items[at] = numbers[i]
-	}
-	return items
 }
 
 // ParseNumber reads a number of a map or a vector. A null is NaN.
@@ -77,67 +118,37 @@ func ParseNumber(text string) (_ float64, ok bool) {
 	return math.NaN(), slices.Contains([]string{"null", "none", "na", "<na>"}, strings.ToLower(text))
 }
 
-// Entries splits a map as programs print it: JSON, Python's dicts and lists of pairs, {a=1, b=2}, {a -> 1}, "a"=>"1", a:1|b:2 or a:1 b:2.
-// A tag that stands alone, or between bars or semicolons, has the number 1.
-// pair names the key and the number in a list of structs, and may be nil.
-func Entries(text string, pair ...string) (all []Entry, ok bool) {
+// ParseMap reads a map as an object: JSON, Python's dicts and lists of pairs, {a=1, b=2}, {a -> 1}, "a"=>"1", a:1|b:2 or a:1 b:2.
+// A tag that stands alone, or between bars or semicolons, has the number 1. pair names the key and the number in a list of structs,
+// and may be nil.
+func ParseMap(text string, pair []string) (n Node, ok bool) {
 	text = strings.TrimSpace(text)
 	if text != "" && (text[0] == '[' || text[0] == '{') {
-		return entriesOf(text, pair)
+		n, _ = ParseTree(text)
+		return n.AsObject(pair)
 	}
 	text = withoutCalls(text)
 	switch {
-	case text == "":
-		return nil, true
 	case strings.Contains(text, "|") || !strings.ContainsAny(text, ":=;,"):
-		return tags(text, "|")
+		return tags(text, "|"), true
 	case strings.Contains(text, ";"):
-		return tags(text, ";")
+		return tags(text, ";"), true
 	}
-	all, ok = entriesOf("{"+text+"}", nil)
-	return all, ok && !MixesSeparators(text)
+	n, ok = parseInside(text, Object, false)
+	return n, ok && n.Kind == Object && !MixesSeparators(text)
 }
 
-func entriesOf(text string, pair []string) (all []Entry, ok bool) {
-	n, _ := ParseTree(text)
-	if n, ok = n.AsObject(pair); !ok {
-		return nil, false
-	}
-	for _, member := range n.Items {
-		e := Entry{Key: member.Name}
-		if e.Number, ok = member.Number(); !ok {
-			return nil, false
-		}
-		all = append(all, e)
-	}
-	return all, true
-}
-
-// AreKeys reports whether the names of some objects are the keys of a map, as in {"Drama": 0.7}: each has a few of many.
-func AreKeys(names, entries, objects int) bool { return names > 5 && 3*entries <= names*objects }
-
-func tags(text, separator string) (all []Entry, ok bool) {
+func tags(text, separator string) Node {
+	n := Node{Kind: Object}
 	for tag := range strings.SplitSeq(text, separator) {
-		e := Entry{strings.TrimSpace(tag), 1}
+		member := Node{Kind: Bare, Name: strings.TrimSpace(tag), Text: "1"}
 		if at := strings.LastIndexAny(tag, ":="); at >= 0 {
-			e.Key = strings.TrimSpace(tag[:at])
-			if e.Number, ok = ParseNumber(tag[at+1:]); !ok {
-				return nil, false
-			}
+			member.Name = strings.TrimSpace(tag[:at])
+			member.Text = tag[at+1:]
 		}
-		if e.Key != "" {
-			all = append(all, e)
+		if _, isNumber := member.Number(); member.Name != "" || !isNumber {
+			n.Items = append(n.Items, member)
 		}
 	}
-	return all, true
-}
-
-// keyBytesMax bounds a name without quotes.
-const keyBytesMax = 1 << 10
-
-func cutAny(text, ends string) (before, from string) {
-	if at := strings.IndexAny(text, ends); at >= 0 {
-		return text[:at], text[at:]
-	}
-	return text, ""
+	return n
 }

@@ -12,18 +12,24 @@ var printedMaps = []string{
 	`a:0.5|b c:-2`, `a=0.5; b c=-2;`, `a:0.5,b c:-2`, `a:0.5 b c:-2`,
 }
 
+func entries(text string, pair ...string) ([]Entry, bool) {
+	n, isMap := ParseMap(text, pair)
+	all, ok := n.Entries()
+	return all, isMap && ok
+}
+
 func TestMapsAsProgramsPrintThem(t *testing.T) {
 	want := map[string]string{"x:y:1 z:2": "[{x:y 1} {z 2}]", "a|b:2": "[{a 1} {b 2}]", `{"a":null}`: "[{a NaN}]", "{}": "[]", "1:2,3:4": "[{1 2} {3 4}]"}
 	for _, text := range printedMaps {
 		want[text] = "[{a 0.5} {b c -2}]"
 	}
-	for text, entries := range want {
-		if got, ok := Entries(text); !ok || fmt.Sprint(got) != entries {
+	for text, written := range want {
+		if got, ok := entries(text); !ok || fmt.Sprint(got) != written {
 			t.Errorf("%s is read as %v, %v", text, got, ok)
 		}
 	}
 	for _, text := range []string{"a:0,5|b:0,7", "a:0,5 b:0,7", "a:0,5 b:1", "a:0,5", "{a=0,5, b=1}", `{"a": 0.5`, `{"a": "x"}`, `{"a": {"b": 1}}`, "[1, 2]", `[('a', 1`} {
-		if got, ok := Entries(text); ok {
+		if got, ok := entries(text); ok {
 			t.Errorf("%s is read as %v", text, got)
 		}
 	}
@@ -33,9 +39,18 @@ func TestVectorsAsProgramsPrintThem(t *testing.T) {
 	for _, text := range []string{
 		"[0.5, 0, -2]", "[ 0.5 0\r\n -2]", "{0.5,0,-2}", "(0.5, 0, -2)", "0.5|0|-2", "c(0.5, 0, -2)", "(3,[0,2],[0.5,-2])", "DenseVector([0.5, 0, -2])",
 		"array([0.5, 0, -2], dtype=float32)", "tensor([0.5, 0, -2], device='cuda:0')", "[np.float32(0.5), np.float32(0), np.float32(-2)]",
+		"[[0.5, 0, -2]]", "[0.5; 0; -2]", "0.5 0\t-2", `["0.5","0","-2"]`, "WrappedArray(0.5, 0, -2)", "[[0.5] [0] [-2]]", "np.array([0.5, 0, -2])",
 	} {
-		if got := VectorItems(text); !slices.Equal(got, []string{"0.5", "0", "-2"}) {
+		if got := ParseVector(text).Texts(); !slices.Equal(got, []string{"0.5", "0", "-2"}) {
 			t.Errorf("%s is read as %q", text, got)
+		}
+	}
+}
+
+func TestBrokenVectorsHaveNoNumbers(t *testing.T) {
+	for _, text := range []string{"[0.5, 1", "(3,[0,5],[0.5,-2])", "(3,[0,1],[0.5])", `{"a": 1}`, "[0.5, ..., 1]", "f(0.5)"} {
+		if got, ok := ParseVector(text).Entries(); ok {
+			t.Errorf("%s is read as %v", text, got)
 		}
 	}
 }
@@ -45,7 +60,7 @@ func FuzzContainers(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if entries, _ := Entries(text); len(entries) > len(text) || len(VectorItems(text)) > len(text)+9999 {
+		if all, _ := entries(text); len(all) > len(text) || len(ParseVector(text).Items) > len(text)+9999 {
 			t.Errorf("%q has more items than it can hold", text)
 		}
 	})

@@ -74,7 +74,7 @@ func FuzzTrainedValuesStay(f *testing.F) {
 		spell(Parse(text), other) // jobs may give any forms
 		ParseSeconds([]byte(other))
 		Alternatives([]byte(other))
-		Items(other)
+		ParseList(other)
 	})
 }
 
@@ -95,9 +95,10 @@ func TestListsInOneText(t *testing.T) {
 	for text, want := range map[string][]string{
 		"[a, b c]": {"a", "b c"}, "[New York]": {"New York"}, `['a' "it's"]`: {"a", "it's"}, `['a,b', 'c\'d']`: {"a,b", "c'd"}, `["a\/\u00e9",null]`: {"a/é", "null"},
 		"[ 0.5 -1.   2e-05\n  3. ]": {"0.5", "-1.", "2e-05", "3."}, "[]": {}, "a": nil, "['a]": nil, "[0.1 ... 0.9]": nil,
+		"[Heat (1995), [REC], :-), 2001 2010]": {"Heat (1995)", "[REC]", ":-)", "2001 2010"}, `["\ud83d\ude00"]`: {"😀"},
 	} {
-		if got, ok := Items(text); ok != (want != nil) || !slices.Equal(got, want) {
-			t.Errorf("%s has the items %q (%v), want %q", text, got, ok, want)
+		if got, ok := ParseList(text); ok != (want != nil) || !slices.Equal(got.Texts(), want) {
+			t.Errorf("%s has the items %q (%v), want %q", text, got.Texts(), ok, want)
 		}
 	}
 }

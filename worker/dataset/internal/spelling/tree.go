@@ -11,7 +11,7 @@ type Node struct {
 	Kind Kind
 	// Name is that of a member of an object.
 	Name string
-	// Text is that of a scalar.
+	// Text is that of a scalar, or how a null is written.
 	Text string
 	// Items are the elements of a list, or the members of an object.
 	Items []Node
@@ -32,6 +32,9 @@ const (
 // Nested reports whether the node is a list or an object.
 func (n Node) Nested() bool { return n.Kind >= Array }
 
+// IsList reports whether the node is one.
+func (n Node) IsList() bool { return n.Kind == Array }
+
 // Number returns that of a scalar, or NaN for a null. Some writers put their numbers in quotes.
 func (n Node) Number() (x float64, ok bool) {
 	if n.Kind == Null {
@@ -40,40 +43,49 @@ func (n Node) Number() (x float64, ok bool) {
 	return ParseNumber(n.Text)
 }
 
-// Member returns the member of an object that has a name. As with columns, the letter case matters only if it has to.
-func (n Node) Member(name string) (Node, bool) {
-	i := slices.IndexFunc(n.Items, func(m Node) bool { return m.Name == name })
-	if i < 0 {
-		i = slices.IndexFunc(n.Items, func(m Node) bool { return strings.EqualFold(m.Name, name) })
+// index returns the place of the member of an object that has a name, or -1. As with columns, the letter case matters only if it has to.
+func (n Node) index(name string) int {
+	if n.Kind != Object {
+		return -1
 	}
-	if i < 0 || n.Kind != Object {
-		return Node{}, false
+	if i := slices.IndexFunc(n.Items, func(m Node) bool { return m.Name == name }); i >= 0 {
+		return i
 	}
-	return n.Items[i], true
+	return slices.IndexFunc(n.Items, func(m Node) bool { return strings.EqualFold(m.Name, name) })
 }
 
 // mapPair names the members of a map's entries, as Arrow, Polars and BigQuery store them.
 var mapPair = []string{"key", "value"}
 
-// pair returns an element of a list as a member of an object. Its key and its value are found by some names, or else by a map's,
-// or else by their order.
-func (n Node) pair(names []string) (member Node, ok bool) {
+// PairAt returns which items of an element of a list are its key and its value. They are found by some names, which may be nil, or
+// else by a map's, or else by their order.
+func (n Node) PairAt(names []string) (key, value int, ok bool) {
 	for _, names := range [][]string{names, mapPair} {
 		if len(names) != 2 {
 			continue
 		}
-		key, hasKey := n.Member(names[0])
-		if value, hasValue := n.Member(names[1]); hasKey && hasValue {
-			value.Name = key.Text
-			return value, !key.Nested()
+		if key, value = n.index(names[0]), n.index(names[1]); key >= 0 && value >= 0 {
+			return key, value, !n.Items[key].Nested()
 		}
 	}
-	if len(n.Items) != 2 || n.Items[0].Nested() {
-		return Node{}, false
+	return 0, 1, len(n.Items) == 2 && !n.Items[0].Nested()
+}
+
+// isMapEntry reports whether an element of a list has a key and a value by their names.
+func (n Node) isMapEntry() bool {
+	return len(n.Items) == 2 && n.index(mapPair[0]) >= 0 && n.index(mapPair[1]) >= 0
+}
+
+// IsPair reports whether a list of such structs is one column, and not one for each member. That holds for the entries of a map, and for
+// two scalars that may be a value and its weight.
+func (n Node) IsPair() bool {
+	if n.Kind != Object || len(n.Items) != 2 || slices.ContainsFunc(n.Items, Node.Nested) {
+		return false
 	}
-	member = n.Items[1]
-	member.Name = n.Items[0].Text
-	return member, true
+	first, second := n.Items[0], n.Items[1]
+	_, weightFirst := first.weight()
+	_, weightSecond := second.weight()
+	return weightSecond || weightFirst && second.Kind == Word || n.isMapEntry()
 }
 
 // AsObject returns an object as it is, and a list of pairs as the object that it stands for. names are those of a pair's members,
@@ -84,10 +96,12 @@ func (n Node) AsObject(names []string) (Node, bool) {
 	}
 	object := Node{Kind: Object, Name: n.Name, Items: make([]Node, len(n.Items))}
 	for i, element := range n.Items {
-		var ok bool
-		if object.Items[i], ok = element.pair(names); !ok {
+		key, value, ok := element.PairAt(names)
+		if !ok {
 			return Node{}, false
 		}
+		object.Items[i] = element.Items[value]
+		object.Items[i].Name = element.Items[key].Cell()
 	}
 	return object, true
 }
@@ -96,9 +110,7 @@ func (n Node) AsObject(names []string) (Node, bool) {
 // something else without names.
 func (n Node) IsMap() bool {
 	other := func(element Node) bool {
-		_, key := element.Member(mapPair[0])
-		_, value := element.Member(mapPair[1])
-		return len(element.Items) != 2 || !(key && value) && (element.Kind != Array || element.Items[0].Kind != Word)
+		return !element.isMapEntry() && (element.Kind != Array || len(element.Items) != 2 || element.Items[0].Kind != Word)
 	}
 	return n.Kind == Array && len(n.Items) > 0 && !slices.ContainsFunc(n.Items, other)
 }
@@ -119,10 +131,10 @@ func (n Node) At(path string) Node {
 		return found
 	}
 	for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '.') { // a name may have dots itself
-		if member, ok := n.Member(path[:end]); ok && end == len(path) {
-			return member
-		} else if ok {
-			return member.At(path[end+1:])
+		if i := n.index(path[:end]); i >= 0 && end == len(path) {
+			return n.Items[i]
+		} else if i >= 0 {
+			return n.Items[i].At(path[end+1:])
 		}
 	}
 	return Node{}
@@ -130,6 +142,9 @@ func (n Node) At(path string) Node {
 
 // Cell returns the node as a text file would have it: a scalar as it is, a container as JSON, and nothing for a null or an empty one.
 func (n Node) Cell() string {
+	if n.Kind == Null {
+		return ""
+	}
 	if len(n.Items) == 0 {
 		return n.Text
 	}

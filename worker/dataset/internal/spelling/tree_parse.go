@@ -3,34 +3,54 @@ package spelling
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
 )
 
 // ParseTree reads a container as JSON, Python, NumPy, DuckDB, Spark or PostgreSQL print it. ok is false for any other text.
 func ParseTree(text string) (n Node, ok bool) {
-	p := parser{rest: strings.TrimSpace(text)}
-	if p.rest == "" || p.rest[0] != '[' && p.rest[0] != '{' {
+	text = strings.TrimSpace(text)
+	if text == "" || text[0] != '[' && text[0] != '{' {
 		return Node{}, false
 	}
-	if n, ok = p.value(0); !ok || p.rest != "" {
+	return parseValue(text)
+}
+
+// parseValue reads a text that is one value.
+func parseValue(text string) (n Node, ok bool) {
+	p := parser{rest: text}
+	if n, ok = p.value(",", 0); !ok || p.rest != "" {
 		return Node{}, false
 	}
 	return n, true
 }
 
+// parseInside reads what stands between the brackets of a container. With flat, its items are scalars, whatever they look like.
+func parseInside(text string, kind Kind, flat bool) (Node, bool) {
+	p := parser{rest: text, flat: flat}
+	return p.items(kind, "", 1)
+}
+
 const (
 	// depthMax bounds how deep containers are nested.
 	depthMax = 64
-	blanks   = " \t\r\n"
-	closers  = ")]}"
+	// keyBytesMax bounds a name without quotes.
+	keyBytesMax = 1 << 10
+	blanks      = " \t\r\n"
 )
 
-type parser struct{ rest string }
+type parser struct {
+	rest string
+	flat bool
+}
 
 // call matches how NumPy and Python begin a value that has a type of its own.
 var call = regexp.MustCompile(`^(np\.\w+|array|tensor|Decimal)\(`)
 
-func (p *parser) value(depth int) (n Node, ok bool) {
+// value reads the next one. A scalar without quotes goes up to one of ends, which is empty for a member.
+func (p *parser) value(ends string, depth int) (n Node, ok bool) {
 	p.rest = strings.TrimLeft(p.rest, blanks)
 	if p.rest == "" || depth > depthMax {
 		return n, false
@@ -40,6 +60,7 @@ func (p *parser) value(depth int) (n Node, ok bool) {
 		n.Kind = Word
 		n.Text, p.rest, ok = cutQuoted(p.rest)
 		return n, ok
+	case p.flat:
 	case first == '[' || first == '(' || first == '{':
 		return p.container(depth + 1)
 	case first > '9' && call.MatchString(p.rest):
@@ -49,43 +70,71 @@ func (p *parser) value(depth int) (n Node, ok bool) {
 		}
 		return n.Items[0], true
 	}
-	return p.bare(), true
+	if ends == "" {
+		n.Text, p.rest = cutMember(p.rest)
+	} else {
+		n.Text, p.rest = cutAny(p.rest, ends)
+	}
+	n.Kind = Bare
+	if p.flat {
+		return n, true
+	}
+	n.Text = strings.TrimSpace(n.Text)
+	if n.Text == "" || n.Text == "null" || n.Text == "NULL" || n.Text == "None" {
+		n.Kind = Null
+	}
+	return n, true
 }
 
-// bare reads a scalar without quotes. A word may have spaces in it, but NumPy has only spaces between its numbers.
-func (p *parser) bare() Node {
-	text, rest := cutAny(p.rest, ","+closers+blanks)
-	if _, isNumber := ParseNumber(text); !isNumber || !startsValue(rest) {
-		text, rest = cutAny(p.rest, ","+closers)
+// endsOf returns the characters that end a scalar of a list. A word without quotes may have spaces in it, as DuckDB prints it. NumPy has
+// only spaces between its items, and quotes all but numbers.
+func (p *parser) endsOf(closer string) string {
+	inside, rest := cutAny(p.rest, ","+closer)
+	if !strings.HasPrefix(rest, ",") && (strings.ContainsAny(inside, `'"`) || strings.Trim(inside, "0123456789.+-enaif \r\n") == "") {
+		return blanks + "," + closer
 	}
-	p.rest = rest
-	text = strings.TrimSpace(text)
-	if slices.Contains([]string{"null", "NULL", "None", ""}, text) {
-		return Node{}
+	return "," + closer
+}
+
+// cutMember cuts the value of a member off a text, if it has no quotes. A number also ends at a space, as in a:1 b:2.
+func cutMember(text string) (value, rest string) {
+	value, rest = cutAny(text, ",}"+blanks)
+	if _, isNumber := ParseNumber(value); isNumber && startsValue(rest) {
+		return value, rest
 	}
-	return Node{Kind: Bare, Text: text}
+	return cutAny(text, ",}")
 }
 
 // startsValue reports whether what follows a number is another number or a member, and not more of its words.
 func startsValue(rest string) bool {
-	next, _ := cutAny(strings.TrimLeft(rest, blanks), ","+closers+blanks)
+	next, _ := cutAny(strings.TrimLeft(rest, blanks), ",}"+blanks)
 	_, isNumber := ParseNumber(next)
-	member, _ := cutAny(rest[:min(len(rest), keyBytesMax)], ","+closers)
+	member, _ := cutAny(rest[:min(len(rest), keyBytesMax)], ",}")
 	return isNumber || strings.ContainsAny(member, `:=>"'`)
 }
 
-// container reads from an opening bracket to its closing one. Braces without names in them are a list.
+// container reads from an opening bracket to its closing one.
 func (p *parser) container(depth int) (n Node, ok bool) {
-	closer := closers[strings.IndexByte("([{", p.rest[0])]
+	const closers = ")]}"
+	at := strings.IndexByte("([{", p.rest[0])
 	p.rest = p.rest[1:]
-	n.Kind = Array
-	if closer == '}' {
-		n.Kind = Object
+	if closers[at] == '}' {
+		return p.items(Object, "}", depth)
+	}
+	return p.items(Array, closers[at:at+1], depth)
+}
+
+// items reads up to a closing bracket, or without one to the end of the text. Braces without names in them are a list.
+func (p *parser) items(kind Kind, closer string, depth int) (n Node, ok bool) {
+	n.Kind = kind
+	var ends string
+	if kind == Array {
+		ends = p.endsOf(closer)
 	}
 	for {
 		p.rest = strings.TrimLeft(p.rest, ","+blanks)
-		if p.rest == "" || strings.IndexByte(closers, p.rest[0]) >= 0 {
-			p.rest, ok = strings.CutPrefix(p.rest, string(closer))
+		if p.rest == "" || closer != "" && p.rest[0] == closer[0] {
+			p.rest, ok = strings.CutPrefix(p.rest, closer)
 			return n, ok
 		}
 		var name string
@@ -94,9 +143,10 @@ func (p *parser) container(depth int) (n Node, ok bool) {
 				return n, false
 			} else if !ok {
 				n.Kind = Array
+				ends = p.endsOf(closer)
 			}
 		}
-		item, ok := p.value(depth)
+		item, ok := p.value(ends, depth)
 		if !ok {
 			return n, false
 		}
@@ -112,8 +162,8 @@ var separators = []string{"->", "=>", "=", ":"}
 func (p *parser) name() (name string, ok bool) {
 	rest := p.rest
 	if rest[0] == '"' || rest[0] == '\'' || rest[0] == 'n' && call.MatchString(rest) {
-		key := parser{rest}
-		n, ok := key.value(depthMax - 1)
+		key := parser{rest: rest}
+		n, ok := key.value(",", depthMax-1)
 		if !ok {
 			return "", false
 		}
@@ -153,4 +203,57 @@ func cutBareName(text string) (name, rest string) {
 		return "", text
 	}
 	return strings.TrimSpace(text[:first]), text[first:]
+}
+
+// scalarCall matches how NumPy 2 prints a number inside a list or a dict.
+var scalarCall = regexp.MustCompile(`np\.\w+\(([^()]*)\)`)
+
+func withoutCalls(text string) string {
+	if strings.Contains(text, "np.") {
+		text = scalarCall.ReplaceAllString(text, "$1")
+	}
+	return strings.TrimSpace(text)
+}
+
+func cutAny(text, ends string) (before, from string) {
+	if at := strings.IndexAny(text, ends); at >= 0 {
+		return text[:at], text[at:]
+	}
+	return text, ""
+}
+
+// cutQuoted cuts a quoted item with backslash escapes off a text.
+func cutQuoted(text string) (item, rest string, ok bool) {
+	if end := strings.IndexByte(text[1:], text[0]) + 1; end > 0 && !strings.Contains(text[:end], `\`) && utf8.ValidString(text[:end]) {
+		return text[1:end], text[end+1:], true
+	}
+	var b strings.Builder
+	for rest = text[1:]; rest != ""; {
+		if rest[0] == text[0] {
+			return b.String(), rest[1:], true
+		}
+		r, _, tail, err := strconv.UnquoteChar(rest, text[0])
+		if err != nil {
+			r, tail = cutForeignEscape(rest)
+		}
+		b.WriteRune(r)
+		rest = tail
+	}
+	return "", "", false
+}
+
+// surrogates matches how JSON escapes a character such as an emoji.
+var surrogates = regexp.MustCompile(`^\\u([dD][89abAB][[:xdigit:]]{2})\\u([dD][c-fC-F][[:xdigit:]]{2})`)
+
+// cutForeignEscape reads an escape that Go does not have, such as \/.
+func cutForeignEscape(text string) (r rune, rest string) {
+	if halves := surrogates.FindStringSubmatch(text); halves != nil {
+		high, _ := strconv.ParseUint(halves[1], 16, 16) // the pattern has checked the digits
+		low, _ := strconv.ParseUint(halves[2], 16, 16)
+		return utf16.DecodeRune(rune(high), rune(low)), text[len(halves[0]):]
+	}
+	if text = strings.TrimPrefix(text, `\`); text == "" {
+		return 0, ""
+	}
+	return rune(text[0]), text[1:]
 }

@@ -27,18 +27,25 @@ func TestAPathLeadsToOneValueInEverySpelling(t *testing.T) {
 
 func TestPairsAreReadByTheNamesOfTheirMembers(t *testing.T) {
 	for _, text := range []string{`[{"score": 0.5, "tag": 7}]`, `[{"tag": 7, "score": 0.5}]`, `[{"value": 0.5, "key": 7}]`, `[{7, 0.5}]`, `{"7": 0.5}`} {
-		if got, ok := Entries(text, "tag", "score"); !ok || !reflect.DeepEqual(got, []Entry{{"7", 0.5}}) {
+		if got, ok := entries(text, "tag", "score"); !ok || !reflect.DeepEqual(got, []Entry{{"7", 0.5}}) {
 			t.Errorf("%s has %v", text, got)
 		}
 	}
 }
 
 func TestPostgreSQLArraysAreLists(t *testing.T) {
-	if got, ok := Items(`{drama,"film noir",NULL,2001 odyssey}`); !ok || !reflect.DeepEqual(got, []string{"drama", "film noir", "", "2001 odyssey"}) {
-		t.Errorf("the items are %q", got)
+	if got, ok := ParseList(`{drama,"film noir",NULL,2001 odyssey}`); !ok || !reflect.DeepEqual(got.Texts(), []string{"drama", "film noir", "", "2001 odyssey"}) {
+		t.Errorf("the items are %q", got.Texts())
 	}
-	if got, ok := Items(`{"a": 1}`); ok {
-		t.Errorf("an object has the items %q", got)
+	if got, ok := ParseList(`{"a": 1}`); ok {
+		t.Errorf("an object has the items %q", got.Texts())
+	}
+}
+
+func TestAWordInAStructMayHaveParentheses(t *testing.T) {
+	n, _ := ParseTree(`{'title': Heat (1995), 'seen': [Up (2009), Cars]}`)
+	if got := n.Cell(); got != `{"title":"Heat (1995)","seen":["Up (2009)","Cars"]}` {
+		t.Errorf("the tree is %s", got)
 	}
 }
 
