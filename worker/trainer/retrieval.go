@@ -4,12 +4,9 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -36,19 +33,6 @@ func (l *InBatch) Loss(d *job.Data, dVectors, vectors []float32, b *dataset.Batc
 	return l.loss.Loss(dVectors, vectors, l.ids, b.Samples, share, task.Temperature, scale)
 }
 
-// ranker finds the place of each record's item in the whole catalog. Ties count against the record.
-type ranker struct {
-	*dataset.Items
-	id      int
-	seen    []int
-	scale   float32
-	vectors *gemm.Packed
-	version uint64 // of the model that they are from
-	// counts are those of all items, ascending.
-	counts        []int32
-	scores, ranks []float32
-}
-
 // ItemVectors returns those of a catalog. towers runs the network on a piece of it.
 func ItemVectors(items *dataset.Items, towers func(*dataset.Batch) ([]float32, error)) (all []float32, err error) {
 	for _, piece := range items.Pieces {
@@ -67,76 +51,11 @@ func ItemVectors(items *dataset.Items, towers func(*dataset.Batch) ([]float32, e
 	return all, nil
 }
 
-func newRanker(d *job.Data, items *dataset.Items, towers func(*dataset.Batch) ([]float32, error)) (*ranker, error) {
-	if items == nil {
-		return nil, &dataset.InputError{Msg: "a retrieval model cannot be measured without a catalog"}
-	}
-	vectors, err := ItemVectors(items, towers)
-	if err != nil {
-		return nil, err
-	}
-	n := len(items.Places)
-	r := &ranker{Items: items, id: d.ItemID(), seen: d.SeenItems(), scale: 1 / d.Retrieval().Temperature, vectors: gemm.Pack(n, len(vectors)/n, vectors)}
-	for id := range items.Places {
-		r.counts = append(r.counts, items.Counts[id])
-	}
-	slices.Sort(r.counts)
-	return r, nil
-}
-
-// rankedRows is how many records have the scores of all items in memory at a time.
-const rankedRows = 24
-
-// rank returns the model.Ranks of a batch, given the results of the network. They are valid until the next call.
-func (r *ranker) rank(towers []float32, b *dataset.Batch) []float32 {
-	items, width := len(r.Places), len(towers)/max(1, b.N)
-	r.ranks = r.ranks[:0]
-	for lo := 0; lo < b.N; lo += rankedRows {
-		n := min(rankedRows, b.N-lo)
-		r.scores = grow(r.scores, n*items)
-		gemm.GemmPacked(n, 0, towers[lo*width:], width, r.vectors, r.scores, items, gemm.Epilogue{})
-		for i := range n {
-			r.ranks = r.rankOne(r.scores[i*items:][:items], b, lo+i).Append(r.ranks)
-		}
-	}
-	return r.ranks
-}
-
-// excluded is a score that is far below any cosine.
-const excluded = -1e4
-
-func (r *ranker) rankOne(scores []float32, b *dataset.Batch, record int) model.Ranks {
-	id := b.Values(record, r.id)[0]
-	rarer, _ := slices.BinarySearch(r.counts, r.Counts[id])
-	items, popular, known := len(scores), len(scores)-rarer, float32(min(r.Counted, 1))
-	for _, field := range r.seen {
-		for _, k := range b.Values(record, field) {
-			if at, listed := r.Places[k]; listed && scores[at] != excluded {
-				if scores[at], items = excluded, items-1; r.Counts[k] >= r.Counts[id] {
-					popular--
-				}
-			}
-		}
-	}
-	n := float32(max(items, 1))
-	at, listed := r.Places[id]
-	if !listed || scores[at] == excluded {
-		return model.Ranks{Model: n + 1, Popular: known * (n + 1), Items: n, Loss: kernel.Log(n)}
-	}
-	own, place := scores[at], len(scores)
-	for _, s := range scores {
-		place -= int(math.Float32bits(s-own) >> 31) // without a branch, which would be mispredicted
-	}
-	kernel.Scale(r.scale, scores)
-	kernel.SoftmaxRows(scores, len(scores))
-	return model.Ranks{Model: float32(place), Popular: known * float32(popular), Items: n, Loss: -kernel.Log(max(scores[at], 1e-30))}
-}
-
 // evaluateRanks is Evaluate for a retrieval task. gather fills the model's input from a slot.
 func (t *Trainer) evaluateRanks(ctx context.Context, acc *eval.Accumulator, split string, version uint64, ranges iter.Seq2[int64, int64], gather func(*slot)) error {
 	return t.scan(ctx, split, version, ranges, func(s *slot, _ int64) (err error) {
 		if t.ranker == nil || t.ranker.version != version {
-			t.ranker, err = newRanker(&t.cfg.Job.Spec.Data, s.data.Items, func(b *dataset.Batch) ([]float32, error) {
+			t.ranker, err = newRanker(t.cfg.Job, s.data.Items, func(b *dataset.Batch) ([]float32, error) {
 				items := &slot{dense: s.dense, data: *b}
 				if err := t.pullToScore(ctx, items, version, nil); err != nil {
 					return nil, err
@@ -203,7 +122,7 @@ func (s *Scorer) Measured(ctx context.Context, b *dataset.Batch) (_ []float32, e
 		return s.Score(ctx, &dataset.Records{Batch: *b})
 	}
 	if s.t.ranker == nil || s.t.ranker.Items != b.Items {
-		if s.t.ranker, err = newRanker(&s.t.cfg.Job.Spec.Data, b.Items, s.onBatches(ctx)); err != nil {
+		if s.t.ranker, err = newRanker(s.t.cfg.Job, b.Items, s.onBatches(ctx)); err != nil {
 			return nil, err
 		}
 	}
