@@ -113,7 +113,7 @@ type Blender struct {
 	counts  *events.Counts
 	index   *nearest.Index
 	ids     dataset.IDs
-	numbers map[uint64]int32
+	numbers *events.Numbers
 	// places has that of each item of counts, or -1. keys and stored have the id's key and the counts of each place.
 	places []int32
 	keys   []uint64
@@ -129,16 +129,16 @@ type Blender struct {
 // New returns one for a catalog. id names the item of each vector.
 func New(d job.Data, c *events.Counts, index *nearest.Index, id func(place int) string) *Blender {
 	b := &Blender{counts: c, index: index, ids: dataset.IDsOf(d), places: slices.Repeat([]int32{-1}, c.Len())}
-	b.numbers, b.chosen = c.Numbers(b.ids), nearest.NoneOf(index.Len())
+	b.numbers, b.chosen = c.Numbers(b.ids, index.Len()), nearest.NoneOf(index.Len())
 	b.keys = make([]uint64, index.Len())
 	b.stored = huge.Make[counts](index.Len())
 	for place := range int32(index.Len()) {
 		key := b.ids.Key(id(int(place)))
-		n, counted := b.numbers[key]
+		n, counted := b.numbers.Of(key)
 		if counted {
 			b.places[n] = place
 		} else { // the catalog is newer than the model
-			b.numbers[key] = int32(len(b.places))
+			b.numbers.Add(key)
 			b.places = append(b.places, place)
 		}
 		b.keys[place] = key
@@ -169,8 +169,7 @@ func (b *Blender) Chosen(place int) bool { return b.stored[place][ofTotal] > 0 }
 
 // Number returns an item's place in the counts.
 func (b *Blender) Number(id string) (n int32, known bool) {
-	n, known = b.numbers[b.ids.Key(id)]
-	return n, known
+	return b.numbers.Of(b.ids.Key(id))
 }
 
 // Place returns the place in the catalog of an item of the counts, or -1.

@@ -102,12 +102,13 @@ func (b *Blender) popularAmong(q *Query, live *present, allows func(place int) b
 		take(sorted, max(fromTrend, q.K))
 	}
 	listed := func(item uint64) bool {
-		n, known := b.numbers[item]
+		n, known := b.numbers.Of(item)
 		return known && b.places[n] >= 0 && allows(int(b.places[n]))
 	}
 	for by := 0; by < len(risingBy) && live != nil; by++ {
 		for _, r := range live.best(by, max(fromLive, q.K), listed) {
-			places = append(places, b.places[b.numbers[r.item]])
+			n, _ := b.numbers.Of(r.item)
+			places = append(places, b.places[n])
 		}
 	}
 	return places

@@ -58,13 +58,17 @@ func (w *piece) choices(user uint64, history []Event) (read []Event, all []choic
 		i, again := latest[e.Item]
 		if !again || e.Time-all[i].until > visit {
 			i, latest[e.Item] = len(all), len(all)
-			all = append(all, choice{Event: e, earlier: basket})
+			all = append(all, choice{Event: e, events: slices.Clip(Last(read, 1)), earlier: basket})
 		}
 		c := &all[i]
 		c.weight, c.until = max(c.weight, weight), e.Time
 		if !slices.ContainsFunc(c.events, func(had Event) bool { return had.Action == e.Action }) {
 			c.events = append(c.events, e)
 		}
+	}
+	_, heavy := w.Quotas[user]
+	if _, lately := w.NewestQuotas[user]; !heavy && !lately {
+		return read, all
 	}
 	return read, slices.DeleteFunc(all, func(c choice) bool {
 		hash := hashOf(user, w.keys[c.Item], c.Time)

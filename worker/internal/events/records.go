@@ -32,7 +32,7 @@ func (w *piece) createWith(ctx context.Context, name string, content []byte) err
 
 // scatter writes the events of a share to the ranges of their users.
 func (w *piece) scatter(ctx context.Context) error {
-	numbers := w.names.Numbers(dataset.IDsOf(w.Job.Spec.Data))
+	numbers := w.names.Numbers(dataset.IDsOf(w.Job.Spec.Data), 0)
 	buffers := make([][]byte, w.Ranges)
 	size := 0
 	flush := func() error {
@@ -47,8 +47,9 @@ func (w *piece) scatter(ctx context.Context) error {
 	t, err := w.each(ctx, map[uint64]bool{}, func(e dataset.Event, earlier bool) error {
 		r, _ := bits.Mul64(e.User, uint64(w.Ranges))
 		action, _ := slices.BinarySearch(w.names.Actions, e.Action)
+		item, _ := numbers.Of(e.Item) // the survey has met it, or else the sums differ
 		size -= len(buffers[r])
-		buffers[r] = appendUser(buffers[r], e.User, []Event{{e.Time, numbers[e.Item], uint16(action), !earlier && w.Span.at(e.Time) >= w.Cut}})
+		buffers[r] = appendUser(buffers[r], e.User, []Event{{e.Time, item, uint16(action), !earlier && w.Span.at(e.Time) >= w.Cut}})
 		if size += len(buffers[r]); size < scatterBytes {
 			return nil
 		}

@@ -111,15 +111,6 @@ func (c *Counts) keys(ids dataset.IDs) []uint64 {
 	return keys
 }
 
-// Numbers returns the places of the items by their keys.
-func (c *Counts) Numbers(ids dataset.IDs) map[uint64]int32 {
-	numbers := make(map[uint64]int32, c.Len())
-	for i, key := range c.keys(ids) {
-		numbers[key] = int32(i)
-	}
-	return numbers
-}
-
 func newSurvey() survey {
 	return survey{Items: map[uint64]string{}, Actions: map[string]bool{}, Removed: map[uint64]bool{}}
 }
