@@ -14,6 +14,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
+	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/scoring"
 )
 
@@ -57,6 +58,30 @@ func TestEventLogHasOneArtifactOverClustersAndKills(t *testing.T) {
 	}
 	if m := result.Recommender.Methods; m[0].Recall < 0.8 || m[2].Recall > 0.2 {
 		t.Errorf("the model should find most next items, and popularity few: %+v", m)
+	}
+}
+
+func TestAnItemWithOneEventGetsNoRow(t *testing.T) {
+	t.Parallel()
+	args, dir := eventJob(t)
+	text := []byte("user_id,item_id,timestamp,event\n")
+	for user := range 300 { // it is in the histories of all the user's other events
+		text = fmt.Appendf(text, "u%d,rare%d,%d,e0\n", user, user, 1_700_000_000-1000+user)
+	}
+	if err := os.Rename(writeFile(t, "rare.csv", string(text)), dir+"/day00.csv"); err != nil {
+		t.Fatal(err)
+	}
+	rows := func(more ...string) int64 {
+		r := start(t, nil, slices.Concat(args, more)...)
+		r.Result(limit)
+		manifest, err := export.ReadManifest(r.Workdir + "/artifact")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return manifest.Tables[0].Rows
+	}
+	if once, always := rows(), rows("--set=spec.data.events.count_once=false"); once < 190 || once > 205 || always < 490 {
+		t.Errorf("200 usual and 300 rare items have %d rows, and %d if histories count", once, always)
 	}
 }
 

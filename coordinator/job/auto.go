@@ -27,6 +27,7 @@ const (
 	autoFMFields     = "model.fm_fields"
 	autoFMScale      = "model.fm_scale"
 	autoMinCount     = "embedding.min_count"
+	autoCountOnce    = "data.events.count_once"
 	autoLinearRate   = "train.linear_rate_factor"
 	autoState        = "train.state_precision"
 	autoMinDelta     = "train.monitor.min_delta"

@@ -29,6 +29,7 @@ const withPlace = "spec.checkpoint.dir=/checkpoints"
 func TestEverySettingThatIsLeftOpenIsAField(t *testing.T) {
 	j := mustParse(t, "f", searchJob)
 	j.Spec.Train.FinalStage = &FinalStage{}
+	j.Spec.Data.Events = &Events{}
 	for _, path := range autoSettings() {
 		if v := valueAt(reflect.ValueOf(&j.Spec), path); !v.IsValid() || !v.CanSet() {
 			t.Errorf("%s leads nowhere", path)

@@ -24,6 +24,8 @@ type Events struct {
 	FinalEpochs int     `json:"final_epochs"`
 	// Histories says whether the artifact has those of the users.
 	Histories *bool `json:"histories,omitempty"`
+	// CountOnce says that an item counts toward min_count with its events, and not again in the histories that have them.
+	CountOnce bool `json:"count_once,omitempty"`
 	// Forget lists files with users whose events are dropped.
 	Forget []string `json:"forget,omitempty"`
 	// Unlearned lists files whose events a warm start stores and counts, but does not train its towers on.
@@ -236,6 +238,7 @@ var eventRules = map[string]rule{
 	"spec.data.events.holdout":          means("The share of the newest events, on which the model is measured before it trains on them. In a warm start, these are all new events.").in(0.0001, 0.5).byDefault("`0.1`"),
 	"spec.data.events.final_epochs":     means("How many epochs the model trains on the newest events.").in(1, 100).byDefault("`3`"),
 	"spec.data.events.histories":        means("Whether the artifact has the users' histories, which are [personal data](event-logs.md#personal-data).").byDefault("`true`, or in a warm start as in the earlier model"),
+	"spec.data.events.count_once":       means("Whether an item reaches its `min_count` only by its own events. Otherwise it also counts in every history that has it, so that one event is usually enough.").byDefault("`false`"),
 	"spec.data.events.forget":           means("Files with the user column of the log. The events of these users are dropped, also those that an earlier model has stored, and in all later warm starts.").byDefault("none"),
 	"spec.data.events.unlearned":        means("Files whose events a warm start adds to the histories and counts, without training on them. A follower fills it in after a rollback.").byDefault("none"),
 	"spec.data.events.trained":          means("Which files of servers the model has, so that a server need not read them. A follower fills it in."),

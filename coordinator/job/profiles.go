@@ -244,6 +244,7 @@ var eventsProfile = profile{
 		}, func(r resolver) any { return max(r.epochsIn(20_000_000, 5), r.epochsIn(400_000, 30)) }},
 		{autoFinalEpochs, always("As `data.events.final_epochs`"), func(resolver) any { return nil }},
 		{autoFinalRate, always("1"), func(resolver) any { return 1 }},
+		{autoCountOnce, always("`true`"), func(resolver) any { return true }},
 	},
 }
 

@@ -133,6 +133,9 @@ func (t *Trainer) allHaveRows(s *slot) bool { return t.lines != nil && len(s.ind
 // countOnce keeps the servers from counting a record again: after the first epoch, values that
 // wait for a row are pushed with no occurrences.
 func (t *Trainer) countOnce(s *slot) {
+	if d := &t.cfg.Job.Spec.Data; s.epoch == 1 && d.Events != nil && d.Events.CountOnce {
+		t.countEvents(s, d.ItemID())
+	}
 	for i := range s.tables {
 		r := &s.tables[i]
 		if s.epoch == 1 || t.allHaveRows(s) || len(t.plan.Tables[i].Common) == 0 {
@@ -141,6 +144,27 @@ func (t *Trainer) countOnce(s *slot) {
 		for u := range r.unique.Keys {
 			if embedding.Absent(r.values[u*r.width:]) {
 				r.unique.Counts[u] = 0
+			}
+		}
+	}
+}
+
+// countEvents lets an item that waits for a row count only where it is the record's own. Each event of a log is also in the histories
+// of the user's next records, so that one event would be enough for any usual min_count.
+func (t *Trainer) countEvents(s *slot, field int) {
+	for _, part := range t.plan.Fields[field] {
+		r := &s.tables[part.Table]
+		if t.allHaveRows(s) || len(t.plan.Tables[part.Table].Common) == 0 {
+			continue
+		}
+		own := map[shard.Key]uint32{}
+		s.offsets()
+		for i := range s.data.N {
+			own[part.Key.Row(s.data.Values(i, field)[0])]++
+		}
+		for u, k := range r.unique.Keys {
+			if embedding.Absent(r.values[u*r.width:]) {
+				r.unique.Counts[u] = own[k]
 			}
 		}
 	}

@@ -301,6 +301,11 @@ spec:
                         items:
                           type: number
                         type: array
+                      count_once:
+                        description: Whether an item reaches its `min_count` only
+                          by its own events. Otherwise it also counts in every history
+                          that has it, so that one event is usually enough.
+                        type: boolean
                       digest:
                         description: Identifies the records that were built. fathom
                           fills it in.
