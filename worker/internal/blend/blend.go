@@ -132,8 +132,11 @@ func New(d job.Data, c *events.Counts, index *nearest.Index, id func(place int) 
 	b.numbers, b.chosen = c.Numbers(b.ids, index.Len()), nearest.NoneOf(index.Len())
 	b.keys = make([]uint64, index.Len())
 	b.stored = huge.Make[counts](index.Len())
-	for place := range int32(index.Len()) {
-		key := b.ids.Key(id(int(place)))
+	for place := range b.keys {
+		b.keys[place] = b.ids.Key(id(place))
+	}
+	for place := range int32(index.Len()) { // nothing else, so that many cache misses overlap
+		key := b.keys[place]
 		n, counted := b.numbers.Of(key)
 		if counted {
 			b.places[n] = place
@@ -141,7 +144,6 @@ func New(d job.Data, c *events.Counts, index *nearest.Index, id func(place int) 
 			b.numbers.Add(key)
 			b.places = append(b.places, place)
 		}
-		b.keys[place] = key
 	}
 	for n, place := range b.places[:c.Len()] { // in the order of the file
 		if place >= 0 {

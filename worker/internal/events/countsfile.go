@@ -138,7 +138,14 @@ func (d *decoder) skipCounts(n int) {
 func (d *decoder) skipNeighbors(n, items int) {
 	rest := d.rest
 	for range n {
-		item, size := binary.Uvarint(rest)
+		var item uint64
+		var size int
+		if len(rest) >= 3 && rest[0]&rest[1]&^rest[2] >= 0x80 { // as nearly all numbers of a large catalog are
+			item = uint64(rest[0]&0x7f) | uint64(rest[1]&0x7f)<<7 | uint64(rest[2])<<14
+			size = 3
+		} else {
+			item, size = binary.Uvarint(rest)
+		}
 		if size <= 0 || item >= uint64(items) || len(rest) < size+countBytes || !sound(countAt(rest[size:])) {
 			d.fail()
 			return

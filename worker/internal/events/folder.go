@@ -10,10 +10,12 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -76,14 +78,28 @@ func (f *Folder) counts(ctx context.Context, name string) (*Counts, error) {
 }
 
 // LoadCounts reads a file of counts.
-func LoadCounts(ctx context.Context, of *export.About, name string) (c *Counts, err error) {
-	file, free, err := of.Load(ctx, name)
-	if err == nil {
-		kept := huge.Make[byte](len(file)) // only now, because a damaged manifest may give any size
-		copy(kept, file)
-		c, err = parseCounts(kept)
+func LoadCounts(ctx context.Context, of *export.About, name string) (*Counts, error) {
+	i := slices.IndexFunc(of.Attached, func(file export.File) bool { return file.Name == name })
+	if i < 0 {
+		return nil, errDamaged
 	}
-	return c, errors.Join(err, free())
+	file := of.Attached[i]
+	if limit := cmp.Or(export.MemoryLimit(), math.MaxUint32); uint64(file.Bytes) > limit { // a damaged manifest may give any size
+		return nil, fmt.Errorf("%s should have %s bytes, and this process has %s of memory", name, show.Grouped(file.Bytes), show.Grouped(limit))
+	}
+	content := huge.Make[byte](int(file.Bytes))
+	err := file.Read(ctx, of.AttachedAt, func(r io.Reader) error {
+		for piece := range slices.Chunk(content, 256<<10) { // each is summed while it is in a cache
+			if _, err := io.ReadFull(r, piece); err != nil {
+				return err
+			}
+		}
+		return checkpoint.AtEnd(r)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return parseCounts(content)
 }
 
 var errComplete = errors.New("other workers have completed the records")

@@ -47,18 +47,34 @@ func New(vectors []float32, width int) *Index {
 		inverses[d] = 1 / x.scales[d]
 	}
 	x.codes = huge.Make[uint8]((x.Len() + chunk - 1) / chunk * chunk * len(x.scales))
-	codes, lost := make([]float32, width), make([]float32, width)
-	for i := range x.Len() {
-		to := x.codes[(i-i%kernel.CodeBlock)*len(x.scales)+i%kernel.CodeBlock*4:]
-		for d, f := range x.Vector(i) {
-			codes[d] = float32(float32(f*inverses[d])+roundsToWhole) - roundsToWhole
-			to[(d&^3)*kernel.CodeBlock+d&3] = uint8(int32(codes[d]) + codeMax)
-			lost[d] = f - float32(codes[d]*x.scales[d])
-		}
-		x.longest, x.slack = max(x.longest, length(codes)), max(x.slack, length(lost)+length(x.Vector(i))/5000)
-	}
+	x.encode(inverses)
 	return x
 }
+
+// encode sets the codes, and the bounds of their errors.
+func (x *Index) encode(inverses []float32) {
+	up, down := slices.Repeat([]float32{roundsToWhole}, x.width), slices.Repeat([]float32{-roundsToWhole}, x.width)
+	codes, lost := make([]float32, len(x.scales)), make([]float32, x.width)
+	own := codes[:x.width]
+	for i := range x.Len() {
+		v := x.Vector(i)
+		kernel.Mul(own, v, inverses)
+		kernel.Add(own, up)
+		to := x.codes[(i-i%kernel.CodeBlock)*len(x.scales)+i%kernel.CodeBlock*4:]
+		for d := 0; d < len(codes); d += 4 {
+			four := (*[4]float32)(codes[d:])
+			*(*[4]uint8)(to[d*kernel.CodeBlock:]) = [4]uint8{codeOf(four[0]), codeOf(four[1]), codeOf(four[2]), codeOf(four[3])}
+		}
+		kernel.Add(own, down)
+		kernel.Mul(lost, own, x.scales[:x.width])
+		kernel.Axpy(-1, v, lost)
+		x.longest = max(x.longest, length(own))
+		x.slack = max(x.slack, length(lost)+length(v)/5000)
+	}
+}
+
+// codeOf takes a sum with roundsToWhole, whose lowest bits are the rounded number.
+func codeOf(sum float32) uint8 { return uint8(math.Float32bits(sum)) + codeMax }
 
 func length(v []float32) float64 { return math.Sqrt(float64(kernel.SumSquares(v))) }
 

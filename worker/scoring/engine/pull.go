@@ -45,12 +45,18 @@ func (t *tables) Pull(_ context.Context, _ uint64, rows []client.Rows, _ [][]flo
 		p := t.all[r.Table]
 		l := p.lookup()
 		l.look(p, r.Keys)
+		var rare []float32 // what all values below min_count read, as most items of a large catalog do
 		for i, row := range l.found {
 			to := r.Values[i*p.width : (i+1)*p.width]
 			switch {
+			case row < 0 && rare != nil && !slices.Contains(t.artifact.Manifest.Tables[r.Table].Schema.Common, r.Keys[i]):
+				copy(to, rare)
 			case row < 0:
 				t.artifact.Absent(int(r.Table), to, r.Keys[i])
 				p.round(to)
+				if embedding.Absent(to) {
+					rare = to
+				}
 			case p.plain:
 				to[0] = l.first[i]
 				copy(to[1:], p.rest(row))
