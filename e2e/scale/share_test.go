@@ -3,6 +3,7 @@
 package scale
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -222,16 +223,15 @@ func TestTextIsReadByShares(t *testing.T) {
 
 	must(t, os.Chtimes(path, time.Time{}, info.ModTime().Add(time.Second)))
 	victim := c.workers[0]
-	stuck := b.of(victim.name).read + 200_000 // more than the listing and the header
-	limit(func(client string) int64 {
-		if client == victim.name {
-			return stuck
-		}
-		return 1 << 62
-	})
+	stuck := map[string]int64{} // for all, or the others could take every piece before the victim asks for one
+	for _, w := range c.workers {
+		stuck[w.name] = b.of(w.name).read + 200_000 // more than the listing and the header
+	}
+	limit(func(client string) int64 { return cmp.Or(stuck[client], 1<<62) })
 	c.submit(job, flags("second")...)
-	c.until("a worker is in its piece", func() bool { return b.of(victim.name).read >= stuck })
+	c.until("a worker is in its piece", func() bool { return b.of(victim.name).read >= stuck[victim.name] })
 	victim.kill()
+	limit(nil)
 	if got := c.result("second"); got.ModelHash != want.ModelHash || got.Metrics["test"] != want.Metrics["test"] || got.Metrics["test"].AUC < 0.6 {
 		t.Errorf("%+v, want %+v", got, want)
 	}
