@@ -53,7 +53,8 @@
 // This package owns the Set with its splits and cache, what is reported about data, and the reading of requests
 // (Values). Below internal/, in the order in which data pass through them: place finds files, source reads their
 // formats (synthetic generates records instead), cells reads values out of Arrow arrays, normal gives them one
-// text, spelling rewrites times and decimals as training had them, schema and encode turn them into keys, block holds the result, and order shuffles it. Package fault has
+// text, spelling parses containers into one tree and rewrites times and decimals as training had them, schema and encode turn them into keys,
+// block holds the result, and order shuffles it. Package fault has
 // the errors of all of them.
 //
 // All of it is safe for concurrent use; a Batch belongs to its caller.
