@@ -43,6 +43,9 @@ var (
 // whole text, which is no number.
 func ParseVector(text string) Node {
 	text = withoutCalls(text)
+	if strings.Count(text, `"`) == 2 && text[0] == '"' && text[len(text)-1] == '"' { // the whole vector is in quotes
+		text = strings.TrimSpace(text[1 : len(text)-1])
+	}
 	var named []string
 	if strings.HasSuffix(text, ")") {
 		named = constructor.FindStringSubmatch(text)
@@ -88,15 +91,12 @@ func (n Node) flattened() Node {
 	}
 	flat := Node{Kind: Array}
 	for _, item := range n.Items {
-		switch {
-		case item.Kind == Array:
+		if item.Kind == Array {
 			flat.Items = append(flat.Items, item.flattened().Items...)
-		case item.Kind == Word && !strings.ContainsAny(item.Text, `'"`): // the whole vector may be in quotes
-			flat.Items = append(flat.Items, ParseVector(item.Text).Items...)
-		default:
-			for text := range strings.FieldsFuncSeq(cmp.Or(item.Text, item.Cell()), separatesNumbers) {
-				flat.Items = append(flat.Items, Node{Kind: Bare, Text: text})
-			}
+			continue
+		}
+		for text := range strings.FieldsFuncSeq(cmp.Or(item.Text, item.Cell()), separatesNumbers) {
+			flat.Items = append(flat.Items, Node{Kind: Bare, Text: text})
 		}
 	}
 	return flat

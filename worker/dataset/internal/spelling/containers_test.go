@@ -3,6 +3,7 @@ package spelling
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -51,6 +52,19 @@ func TestBrokenVectorsHaveNoNumbers(t *testing.T) {
 	for _, text := range []string{"[0.5, 1", "(3,[0,5],[0.5,-2])", "(3,[0,1],[0.5])", `{"a": 1}`, "[0.5, ..., 1]", "f(0.5)"} {
 		if got, ok := ParseVector(text).Entries(); ok {
 			t.Errorf("%s is read as %v", text, got)
+		}
+	}
+}
+
+func TestOnlyAWholeCellIsWrittenOut(t *testing.T) {
+	const sparse = `"(9999,[0],[1])"`
+	if got := len(ParseVector(sparse).Items); got != 9999 {
+		t.Errorf("a sparse vector in quotes has %d numbers", got)
+	}
+	for _, element := range []string{sparse, "[" + sparse + "]"} {
+		text := "[" + strings.Repeat(element+",", 20) + "]"
+		if got := len(ParseVector(text).Items); got > len(text) {
+			t.Errorf("%d bytes with %s have become %d numbers", len(text), element, got)
 		}
 	}
 }
