@@ -100,10 +100,11 @@ func (t *Table) word(row []float32, at int) *float32 { return &row[len(row)-t.wh
 
 // unpack fills dst, which is a whole row or only its weights.
 func (t *Table) unpack(dst, stored []float32) []float32 {
-	if wide() && len(dst) == t.wholeFloats {
-		done := unpackWide(&dst[0], &stored[:t.rowFloats][0], t.runs)
-		copy(dst[done:], stored[len(stored)-len(dst)+done:])
-		return dst
+	if len(dst) == t.wholeFloats {
+		if done := unpackVector(&dst[0], &stored[:t.rowFloats][0], t.runs); done > 0 {
+			copy(dst[done:], stored[len(stored)-len(dst)+done:])
+			return dst
+		}
 	}
 	rest, src := dst, asBytes(stored)
 	for _, r := range t.runs {
@@ -137,13 +138,13 @@ func (d *draws) next() uint32 {
 	return uint32(uint16(d.word))
 }
 
-// wideFloats is for how many numbers the frame of packWide has draws.
-const wideFloats = 512
+// vectorFloats is for how many numbers the frames of the vector code have draws.
+const vectorFloats = 512
 
 // pack is the inverse of unpack for a whole row.
 func (t *Table) pack(stored, row []float32, stream uint64) {
-	if wide() && len(row) <= wideFloats {
-		done := packWide(&stored[:t.rowFloats][0], &row[:t.wholeFloats][0], t.runs, stream, len(row))
+	if len(row) <= vectorFloats {
+		done := packVector(&stored[:t.rowFloats][0], &row[:t.wholeFloats][0], t.runs, stream, len(row))
 		if done > 0 {
 			copy(stored[len(stored)-len(row)+done:], row[done:])
 			return

@@ -1,21 +1,21 @@
 #include "go_asm.h"
 #include "textflag.h"
 
-// The draws come from the words 0, 4, 8 and so on of a stream. These are the first eight of those numbers, plus 1.
-DATA firstWords<>+0(SB)/8, $0x1d1915110d090501
-GLOBL firstWords<>(SB), RODATA|NOPTR, $8
+// AVX2 cannot mask bytes. So the last vector of a run is moved back until it ends with the run, and a run that is shorter than
+// a vector goes number by number. DX is the length of the run, and CX the place in it.
 
-// TAKE sets CX to the number of the next values, of which so many are left, and K1 to their mask.
-#define TAKE(left) \
-	MOVL    $16, CX  \
-	CMPQ    left, CX \
-	CMOVQLT left, CX \
-	MOVL    $-1, AX  \
-	BZHIL   CX, AX, AX \
-	KMOVW   AX, K1
+// ONWARD moves to the next vector and repeats a loop, unless the run is done.
+#define ONWARD(loop, done) \
+	ADDQ    $8, CX     \
+	CMPQ    CX, DX     \
+	JGE     done       \
+	LEAQ    -8(DX), AX \
+	CMPQ    CX, AX     \
+	CMOVQGT AX, CX     \
+	JMP     loop
 
-// func unpackWide(row, stored *float32, runs []run) int
-TEXT ·unpackWide(SB), NOSPLIT, $0-48
+// func unpackAVX2(row, stored *float32, runs []run) int
+TEXT ·unpackAVX2(SB), NOSPLIT, $0-48
 	MOVQ row+0(FP), DI
 	MOVQ stored+8(FP), SI
 	MOVQ runs_base+16(FP), R8
@@ -24,36 +24,61 @@ TEXT ·unpackWide(SB), NOSPLIT, $0-48
 
 run:
 	MOVQ         run_n(R8), DX
+	XORL         CX, CX
 	CMPB         run_int8(R8), $0
 	JEQ          halves
 	MOVBLZX      (SI), AX
 	SHLL         $23, AX
-	VPBROADCASTD AX, Z1
+	VMOVD        AX, X1
+	VPBROADCASTD X1, Y1
 	INCQ         SI
+	CMPQ         DX, $8
+	JLT          oneByte
 
-bytes:
-	TAKE(DX)
-	VPMOVSXBD.Z (SI), K1, Z0
-	VCVTDQ2PS   Z0, Z0
-	VMULPS      Z1, Z0, Z0
-	VMOVUPS     Z0, K1, (DI)(BX*4)
-	ADDQ        CX, SI
-	ADDQ        CX, BX
-	SUBQ        CX, DX
-	JNE         bytes
-	JMP         next
+eightBytes:
+	VPMOVSXBD (SI)(CX*1), Y0
+	VCVTDQ2PS Y0, Y0
+	VMULPS    Y1, Y0, Y0
+	VMOVUPS   Y0, (DI)(CX*4)
+	ONWARD(eightBytes, next)
+
+oneByte:
+	MOVBLSX    (SI)(CX*1), AX
+	VCVTSI2SSL AX, X1, X0
+	VMULSS     X1, X0, X0
+	VMOVSS     X0, (DI)(CX*4)
+	INCQ       CX
+	CMPQ       CX, DX
+	JLT        oneByte
+	JMP        next
 
 halves:
-	TAKE(DX)
-	VPMOVZXWD.Z (SI), K1, Z0
-	VPSLLD      $16, Z0, Z0
-	VMOVUPS     Z0, K1, (DI)(BX*4)
-	LEAQ        (SI)(CX*2), SI
-	ADDQ        CX, BX
-	SUBQ        CX, DX
-	JNE         halves
+	TESTQ DX, DX
+	JEQ   next
+	CMPQ  DX, $8
+	JLT   oneHalf
+
+eightHalves:
+	VPMOVZXWD (SI)(CX*2), Y0
+	VPSLLD    $16, Y0, Y0
+	VMOVUPS   Y0, (DI)(CX*4)
+	ONWARD(eightHalves, twice)
+
+oneHalf:
+	MOVWLZX (SI)(CX*2), AX
+	SHLL    $16, AX
+	MOVL    AX, (DI)(CX*4)
+	INCQ    CX
+	CMPQ    CX, DX
+	JLT     oneHalf
+
+twice:
+	ADDQ DX, SI
 
 next:
+	ADDQ DX, SI
+	LEAQ (DI)(DX*4), DI
+	ADDQ DX, BX
 	ADDQ $run__size, R8
 	DECQ R9
 	JNE  run
@@ -62,80 +87,87 @@ next:
 	RET
 
 #define SHIFTXOR(bits) \
-	VPSRLQ $bits, Z0, Z1 \
-	VPXORQ Z1, Z0, Z0
+	MOVQ AX, CX    \
+	SHRQ $bits, CX \
+	XORQ CX, AX
 
 // MIX is that of package random.
 #define MIX \
-	SHIFTXOR(30)       \
-	VPMULLQ Z6, Z0, Z0 \
-	SHIFTXOR(27)       \
-	VPMULLQ Z7, Z0, Z0 \
+	SHIFTXOR(30) \
+	IMULQ R8, AX \
+	SHIFTXOR(27) \
+	IMULQ R9, AX \
 	SHIFTXOR(31)
 
-#define CONSTANT(value, to) \
-	MOVQ         $value, AX \
-	VPBROADCASTQ AX, to
+// HALVES leaves the upper halves of the words of Y0 in X0.
+#define HALVES \
+	VPSRLD       $16, Y0, Y0 \
+	VEXTRACTI128 $1, Y0, X2  \
+	VPACKUSDW    X2, X0, X0
 
-// func packWide(stored, row *float32, runs []run, stream uint64, draws int) int
-TEXT ·packWide(SB), 0, $1088-64
-	CONSTANT(0x9E3779B97F4A7C15, Z5)
-	CONSTANT(0xBF58476D1CE4E5B9, Z6)
-	CONSTANT(0x94D049BB133111EB, Z7)
-	CONSTANT(0x7FFFFFFF7FFFFFFF, Z8)
-	MOVQ         stream+40(FP), AX
-	VPBROADCASTQ AX, Z4
-	VPMOVZXBQ    firstWords<>(SB), Z3
-	VPMULLQ      Z5, Z3, Z3
-	VPADDQ       Z4, Z3, Z3
-	VPROLQ       $32, Z4, Z4
-	VPSLLQ       $5, Z5, Z5
-	MOVQ         SP, R10
-	XORL         BX, BX
+// func packAVX2(stored, row *float32, runs []run, stream uint64, draws int) int
+TEXT ·packAVX2(SB), 0, $1088-64
+	MOVQ $0x9E3779B97F4A7C15, DX
+	MOVQ $0xBF58476D1CE4E5B9, R8
+	MOVQ $0x94D049BB133111EB, R9
+	MOVQ stream+40(FP), DI
+	LEAQ (DI)(DX*1), SI
+	ROLQ $32, DI
+	MOVQ SP, R10
+	XORL BX, BX
 
 draw:
-	VMOVDQA64 Z3, Z0
+	MOVQ SI, AX
 	MIX
-	VPXORQ    Z4, Z0, Z0
+	XORQ DI, AX
 	MIX
-	VMOVDQU64 Z0, (R10)(BX*2)
-	VPADDQ    Z5, Z3, Z3
-	ADDQ      $32, BX
-	CMPQ      BX, draws+48(FP)
-	JLT       draw
+	MOVQ AX, (R10)(BX*2)
+	LEAQ (SI)(DX*4), SI
+	ADDQ $4, BX
+	CMPQ BX, draws+48(FP)
+	JLT  draw
 
-	MOVQ stored+0(FP), DI
-	MOVQ row+8(FP), SI
-	MOVQ runs_base+16(FP), R8
-	MOVQ runs_len+24(FP), R9
-	XORL BX, BX               // counts the numbers
+	MOVQ     stored+0(FP), DI
+	MOVQ     row+8(FP), SI
+	MOVQ     runs_base+16(FP), R8
+	MOVQ     runs_len+24(FP), R9
+	XORL     BX, BX               // counts the numbers
+	VPCMPEQD Y8, Y8, Y8
+	VPSRLW   $8, X8, X9           // the low byte of each half
+	VPSRLD   $1, Y8, Y8           // all but the sign
 
 run:
 	MOVQ  run_n(R8), DX
+	XORL  CX, CX
 	CMPB  run_int8(R8), $0
 	JEQ   halves
-	MOVQ  DX, R11
-	LEAQ  (SI)(BX*4), R12
 	VPXOR X1, X1, X1
+	CMPQ  DX, $8
+	JLT   largestOfOne
 
-largest:
-	TAKE(R11)
-	VPANDD.Z      (R12), Z8, K1, Z0
-	VPMAXUD       Z0, Z1, Z1
-	ADDQ          $64, R12
-	SUBQ          CX, R11
-	JNE           largest
-	VEXTRACTI64X4 $1, Z1, Y0
-	VPMAXUD       Y0, Y1, Y1
-	VEXTRACTI128  $1, Y1, X0
-	VPMAXUD       X0, X1, X1
-	VPSHUFD       $0x4e, X1, X0
-	VPMAXUD       X0, X1, X1
-	VPSHUFD       $0xb1, X1, X0
-	VPMAXUD       X0, X1, X1
-	VMOVD         X1, AX
-	CMPL          AX, $(const_notFinite<<23)
-	JGE           refuse
+largestOfEight:
+	VPAND   (SI)(CX*4), Y8, Y0
+	VPMAXUD Y0, Y1, Y1
+	ONWARD(largestOfEight, exponent)
+
+largestOfOne:
+	VMOVD   (SI)(CX*4), X0
+	VPAND   X0, X8, X0
+	VPMAXUD X0, X1, X1
+	INCQ    CX
+	CMPQ    CX, DX
+	JLT     largestOfOne
+
+exponent:
+	VEXTRACTI128 $1, Y1, X0
+	VPMAXUD      X0, X1, X1
+	VPSHUFD      $0x4e, X1, X0
+	VPMAXUD      X0, X1, X1
+	VPSHUFD      $0xb1, X1, X0
+	VPMAXUD      X0, X1, X1
+	VMOVD        X1, AX
+	CMPL         AX, $(const_notFinite<<23)
+	JGE          refuse
 
 	// The exponent and the factor are those of packInt8.
 	ADDL         $((1<<17)-1), AX
@@ -149,34 +181,65 @@ largest:
 	MOVL         $(2*127+16), CX
 	SUBL         AX, CX
 	SHLL         $23, CX
-	VPBROADCASTD CX, Z1
+	VMOVD        CX, X1
+	VPBROADCASTD X1, Y1
+	XORL         CX, CX
+	CMPQ         DX, $8
+	JLT          oneByte
 
-bytes:
-	TAKE(DX)
-	VMULPS.Z   (SI)(BX*4), Z1, K1, Z0
-	VCVTTPS2DQ Z0, Z0
-	VPMOVZXWD  (R10)(BX*2), Z2
-	VPADDD     Z2, Z0, Z0
-	VPSRAD     $16, Z0, Z0
-	VPMOVDB    Z0, K1, (DI)
-	ADDQ       CX, DI
-	ADDQ       CX, BX
-	SUBQ       CX, DX
-	JNE        bytes
+eightBytes:
+	VMULPS     (SI)(CX*4), Y1, Y0
+	VCVTTPS2DQ Y0, Y0
+	VPMOVZXWD  (R10)(CX*2), Y2
+	VPADDD     Y2, Y0, Y0
+	HALVES
+	VPAND      X9, X0, X0
+	VPACKUSWB  X0, X0, X0
+	VMOVQ      X0, (DI)(CX*1)
+	ONWARD(eightBytes, next)
+
+oneByte:
+	VMULSS     (SI)(CX*4), X1, X0
+	VCVTTSS2SI X0, AX
+	MOVWLZX    (R10)(CX*2), R11
+	ADDL       R11, AX
+	SHRL       $16, AX
+	MOVB       AX, (DI)(CX*1)
+	INCQ       CX
+	CMPQ       CX, DX
+	JLT        oneByte
 	JMP        next
 
 halves:
-	TAKE(DX)
-	VPMOVZXWD (R10)(BX*2), Z2
-	VPADDD.Z  (SI)(BX*4), Z2, K1, Z0
-	VPSRLD    $16, Z0, Z0
-	VPMOVDW   Z0, K1, (DI)
-	LEAQ      (DI)(CX*2), DI
-	ADDQ      CX, BX
-	SUBQ      CX, DX
-	JNE       halves
+	TESTQ DX, DX
+	JEQ   next
+	CMPQ  DX, $8
+	JLT   oneHalf
+
+eightHalves:
+	VPMOVZXWD (R10)(CX*2), Y0
+	VPADDD    (SI)(CX*4), Y0, Y0
+	HALVES
+	VMOVDQU   X0, (DI)(CX*2)
+	ONWARD(eightHalves, twice)
+
+oneHalf:
+	MOVWLZX (R10)(CX*2), AX
+	ADDL    (SI)(CX*4), AX
+	SHRL    $16, AX
+	MOVW    AX, (DI)(CX*2)
+	INCQ    CX
+	CMPQ    CX, DX
+	JLT     oneHalf
+
+twice:
+	ADDQ DX, DI
 
 next:
+	ADDQ DX, DI
+	LEAQ (SI)(DX*4), SI
+	LEAQ (R10)(DX*2), R10
+	ADDQ DX, BX
 	ADDQ $run__size, R8
 	DECQ R9
 	JNE  run

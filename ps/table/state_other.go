@@ -2,10 +2,6 @@
 
 package table
 
-func wide() bool { return false }
+func unpackVector(row, stored *float32, runs []run) int { return 0 }
 
-const noVector = "ps/table: BUG: no vector code"
-
-func unpackWide(row, stored *float32, runs []run) int { panic(noVector) }
-
-func packWide(stored, row *float32, runs []run, stream uint64, draws int) int { panic(noVector) }
+func packVector(stored, row *float32, runs []run, stream uint64, draws int) int { return 0 }
