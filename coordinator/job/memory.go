@@ -209,7 +209,7 @@ func (j *Job) withStateFor(ids int64) *Job {
 	}
 	s := j.without(autoState)
 	s.Spec.Train.StatePrecision = ""
-	if s.resolverFor(Facts{Values: map[string]int64{"": ids}}).manyIDs() {
+	if s.resolverFor(Facts{Values: map[string]int64{"": ids}}).manyRows() {
 		s.Spec.Train.StatePrecision = embedding.Int8
 	}
 	return s

@@ -28,8 +28,8 @@ const (
 	// frappe and ratings gain nothing from a pipeline depth of 0, and a generated log with 39 fields little. Above it, such logs
 	// gain much. See "The length of a training and the pipeline depth" in e2e/measure/README.md.
 	freshRecords = 500_000
-	// packedIDs is above how many ids their rows are stored in fewer bits.
-	packedIDs = 5_000_000
+	// packedRows is above how many rows these are stored in fewer bits.
+	packedRows = 1_000_000
 	// idValues is above how many values a field is an id. Counts this small are exact, however the data are read.
 	idValues = 50
 	// startSteps is how long learning rates warm up, and how long a growing batch keeps one size.
@@ -151,9 +151,9 @@ var regularizationRules = []defaultRule{
 	}},
 	{autoState, cases{
 		{"The job has `spec.search` or hashing.", "`f32`"},
-		{"There are more than 5 million ids, and the optimizer is LAMB or Adam.", "`int8`"},
+		{"More than a million ids reach `min_count`, and the optimizer is LAMB or Adam.", "`int8`"},
 		{"The job is a warm start whose earlier model has `int8`, or has so many rows.", "`int8`"},
-	}, "A row then takes half the memory, and the quality suite shows no loss.", func(r resolver) any { return only(r.manyIDs(), embedding.Int8) }},
+	}, "A row then takes half the memory and a little more time, and the quality suite shows no loss.", func(r resolver) any { return only(r.manyRows(), embedding.Int8) }},
 	{rowOptimizer + ".coupled", cases{{"The optimizer is LAMB.", "`true`"}}, "As an L2 penalty, weight decay shrinks rare values more than frequent ones.",
 		func(r resolver) any { return r.Train.Optimizer.Name == optim.LAMB }},
 	{rowOptimizer + autoDecay, cases{
@@ -363,14 +363,16 @@ func (r resolver) ids() (names []string) {
 	return names
 }
 
-// manyIDs reports whether the rows are worth storing in 8 bits, and can be.
-func (r resolver) manyIDs() bool {
-	var ids int64
-	for _, n := range r.Values {
-		ids += n
+// manyRows reports whether the rows are worth storing in 8 bits, and can be. Ids that stay below min_count get none.
+func (r resolver) manyRows() bool {
+	var rows int64
+	for field, ids := range r.Values {
+		var counted tally
+		copy(counted[:], r.Rare[field])
+		rows += ids - counted.waiting(ids, r.Embedding.MinCount)
 	}
 	o := &r.Train.Optimizer
-	return ids > packedIDs && r.tunes(o) && o.Version >= 2 && !r.is(kindSearch) && r.Embedding.Method == embedding.Rows
+	return rows > packedRows && r.tunes(o) && o.Version >= 2 && !r.is(kindSearch) && r.Embedding.Method == embedding.Rows
 }
 
 // fmScale returns the factor of the factorization machine. decayed is that of a single pair of fields under weight decay.

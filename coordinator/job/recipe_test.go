@@ -88,6 +88,17 @@ func TestMinCountFollowsTheRareValues(t *testing.T) {
 	}
 }
 
+func TestOnlyIDsWithARowCountForTheirPrecision(t *testing.T) {
+	facts := Facts{Records: 10_000_000, Positives: 0.3, Values: map[string]int64{"user": 8_000_000},
+		Rare: map[string][]int64{"user": {6_000_000, 1_500_000, 300_000, 100_000, 100_000}}}
+	for minCount, want := range map[string]string{"1": "int8", "2": "int8", "3": ""} {
+		j := mustParse(t, "f", bare, newest, "spec.embedding.min_count="+minCount).Resolve(facts)
+		if got := j.Spec.Train.StatePrecision; got != want {
+			t.Errorf("a min_count of %s gives the precision %q, want %q", minCount, got, want)
+		}
+	}
+}
+
 func TestOnlyManySilentValuesRaiseTheMinCount(t *testing.T) {
 	for _, c := range []struct {
 		occurrences  int64

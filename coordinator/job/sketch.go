@@ -111,6 +111,11 @@ func (t *tally) below(count int64) (n int64) {
 	return n + int64(share*float64(t[last]))
 }
 
+// waiting estimates how many of so many distinct values stay below a count. The tally is from a smaller sample than that number.
+func (t *tally) waiting(distinct, count int64) int64 {
+	return int64(float64(distinct) * float64(t.below(count)) / float64(max(1, t.all())))
+}
+
 // sketchesFor returns the sketches of a job for its training split. A warm start has those of the earlier model already.
 func (j *Job) sketchesFor(f Facts) (all []embedding.Sketch) {
 	plan, err := j.Embedding()
@@ -219,13 +224,12 @@ func (j *Job) SizeOf(f Facts) (Size, error) {
 		if t.RowsMax > 0 { // the job tells these itself
 			continue
 		}
-		var distinct, waiting int64
+		var distinct int64
 		for _, field := range j.ownersOf(t) {
 			distinct += f.Values[field]
 		}
-		if values := j.tallyOf(t, f); values.all() > 0 { // its sample is smaller than that of the distinct values
-			waiting = int64(float64(distinct) * float64(values.below(t.MinCount)) / float64(values.all()))
-		}
+		values := j.tallyOf(t, f)
+		waiting := values.waiting(distinct, t.MinCount)
 		size.IDs += distinct - waiting + int64(len(t.Common))
 		size.Waiting += waiting
 	}
