@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -84,8 +85,11 @@ func TestOpenSomeDecodesOnlyWhatItNeeds(t *testing.T) {
 	}
 }
 
-func TestASoleWorkerDecodesItsRecordsOnce(t *testing.T) {
-	p := newPass(t, filesOf(t, "csv", map[string]string{"train.csv": "label,a,b\n" + lines(20_000, func(i int) string { return fmt.Sprintf("1,u%d,v\n", i) })}))
+// openedAlone returns 20,000 records of text as a sole worker with such a cache opens them.
+func openedAlone(t *testing.T, cacheBytes int64) (*Set, job.Data) {
+	d := filesOf(t, "csv", map[string]string{"train.csv": "label,a,b\n" + lines(20_000, func(i int) string { return fmt.Sprintf("1,u%d,v\n", i) })})
+	d.CacheBytes = cacheBytes
+	p := newPass(t, d)
 	round, err := p.Merge(t.Context(), nil, nil, 1)
 	for err == nil && round.Index == nil {
 		var found []byte
@@ -100,6 +104,28 @@ func TestASoleWorkerDecodesItsRecordsOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return s, d
+}
+
+func TestASoleWorkerKeepsOnDiskWhatItsMemoryCannotHold(t *testing.T) {
+	s, d := openedAlone(t, 150_000)
+	var got, want Batch
+	if err := open(t, d).splits["train"].Read(t.Context(), &want, 0, 20_000); err != nil {
+		t.Fatal(err)
+	}
+	write(t, d.Root, "train.csv", "") // so that nothing can be decoded again
+	for range 2 {
+		if err := s.splits["train"].Read(t.Context(), &got, 0, 20_000); err != nil || !slices.Equal(got.Keys, want.Keys) {
+			t.Fatalf("the records are not those of the file: %v", err)
+		}
+	}
+	if s.cache.misses.Load() == 0 {
+		t.Error("the memory has held all records")
+	}
+}
+
+func TestASoleWorkerDecodesItsRecordsOnce(t *testing.T) {
+	s, _ := openedAlone(t, 0)
 	if err := s.splits["train"].Read(t.Context(), new(Batch), 0, 20_000); err != nil || s.cache.misses.Load() > 0 {
 		t.Errorf("%d units were decoded again: %v", s.cache.misses.Load(), err)
 	}

@@ -245,15 +245,13 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 	}
 	for split, units := range p.units(x.Units) {
 		for _, u := range units {
-			if b := p.decoded.bySum[u.sum]; b != nil {
-				s.cache.offer(u, b)
-			}
+			p.decoded.give(u, s.cache)
 		}
 		if len(units) > 0 {
 			s.addSplit(schema.SplitNames[split], units)
 		}
 	}
-	p.decoded.bySum = nil
+	p.decoded = decodedBlocks{}
 	s.digest, s.badRecords, s.found.Labelled, s.told = x.Report.Digest, x.Report.BadRecords, x.Report.Labelled, &x.Report
 	for _, v := range x.Report.Vectors {
 		s.begun = append(s.begun, begun{FoundVectors: v})

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/zeebo/xxh3"
-
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -33,7 +31,7 @@ func (p *Pass) Piece(ctx context.Context, piece []byte) (found []byte, failed bo
 	if t.Alone && !slices.ContainsFunc(p.files, passFile.remote) {
 		p.kept.Reset(0) // the page cache has the text, so the memory goes to decoded records
 		if len(t.Scans) > 0 {
-			p.decoded.room, p.decoded.bySum = p.set.cache.capacity, map[xxh3.Uint128]*block.Block{}
+			p.decoded.begin(p.set, job.FormatNamed(p.data.Format).Text)
 		}
 	}
 	if len(t.Runs) > 0 {
@@ -48,21 +46,6 @@ func (p *Pass) Piece(ctx context.Context, piece []byte) (found []byte, failed bo
 }
 
 func (f passFile) remote() bool { return f.found != nil && f.found.Remote() }
-
-// decodedBlocks are those that training need not decode again.
-type decodedBlocks struct {
-	mu    sync.Mutex // guards what follows during a piece
-	room  int64
-	bySum map[xxh3.Uint128]*block.Block
-}
-
-func (d *decodedBlocks) offer(b *block.Block, sum xxh3.Uint128) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if b.Bytes() <= d.room {
-		d.room, d.bySum[sum] = d.room-b.Bytes(), b
-	}
-}
 
 // scansAtOnce is how many files a piece opens at a time. Most of that is waiting for a store.
 const scansAtOnce = 8

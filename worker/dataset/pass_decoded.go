@@ -1,0 +1,65 @@
+package dataset
+
+import (
+	"sync"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/block"
+)
+
+// decodedBlocks are those of a sole worker's first pass, which training need not decode again. The zero value keeps none.
+type decodedBlocks struct {
+	// spill takes the blocks that memory has no room for, unless it is nil.
+	spill *spill
+
+	mu       sync.Mutex // guards what follows during a piece
+	room     int64
+	inMemory map[xxh3.Uint128]*block.Block
+	onDisk   map[xxh3.Uint128]spilled
+}
+
+// begin makes room for the blocks of a set. The disk pays only for text, which takes several times as long to decode as to store.
+func (d *decodedBlocks) begin(s *Set, text bool) {
+	d.room = s.cache.capacity
+	d.inMemory = map[xxh3.Uint128]*block.Block{}
+	d.onDisk = map[xxh3.Uint128]spilled{}
+	if text {
+		d.spill = s.spill
+	}
+}
+
+func (d *decodedBlocks) offer(b *block.Block, sum xxh3.Uint128) {
+	if d.hold(b, sum) || d.spill == nil {
+		return
+	}
+	at := d.spill.keep(b)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.onDisk[sum] = at
+}
+
+// hold keeps a block in memory, and reports whether there was room.
+func (d *decodedBlocks) hold(b *block.Block, sum xxh3.Uint128) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if b.Bytes() > d.room {
+		return false
+	}
+	d.room -= b.Bytes()
+	d.inMemory[sum] = b
+	return true
+}
+
+// give hands a unit its block, if that was kept.
+func (d *decodedBlocks) give(u *unit, to *cache) {
+	u.disk = d.onDisk[u.sum]
+	b := d.inMemory[u.sum]
+	if b == nil {
+		return
+	}
+	if len(d.onDisk) > 0 { // the cache cannot hold all, and may drop this one too
+		u.disk = d.spill.keep(b)
+	}
+	to.offer(u, b)
+}
