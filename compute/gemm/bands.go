@@ -50,7 +50,10 @@ func (r bands) sparse(s *scratch, m, from, k int, a operand, c []float32, ldc in
 	for j := 0; j < r.n; j += bandN {
 		cols := min(bandN, r.n-j)
 		add := func(all bool) {
-			if clear(sums); load {
+			if !load || cols < bandN {
+				clear(sums)
+			}
+			if load {
 				copyRows(sums, bandN, c[j:], ldc, m, cols)
 			}
 			for p := range panels {

@@ -10,10 +10,15 @@ func SumPairs(y, sums, x []float32) {
 		return
 	}
 	clear(sums)
+	held := inTwoVectors(dim, width)
 	for i := range y {
 		row := x[i*width:][:width]
 		sum := sums[i*dim:][:dim]
-		SumRows(sum, row)
+		if held {
+			sumFields256(&sum[0], &row[0], dim, width)
+		} else {
+			SumRows(sum, row)
+		}
 		y[i] = Canonical(0.5 * (SumSquares(sum) - SumSquares(row)))
 	}
 }
@@ -30,6 +35,12 @@ func SumPairsGrad(dx, dy, sums, x, room []float32, add bool) {
 		sumPairsGrad512(&dy[0], &sums[0], &x[0], len(dy), dim, width, &dx[0], &dims, add)
 		return
 	}
+	if inTwoVectors(dim, width) {
+		for i, scale := range dy {
+			fieldsGrad256(&sums[i*dim], &x[i*width], dim, width, &dx[i*width], scale, add)
+		}
+		return
+	}
 	for i, scale := range dy {
 		// Each copy doubles the number of fields that have the sum.
 		for at := copy(room, sums[i*dim:][:dim]); at < width; at *= 2 {
@@ -37,6 +48,11 @@ func SumPairsGrad(dx, dy, sums, x, room []float32, add bool) {
 		}
 		PairsGrad(dx[i*width:][:width], x[i*width:][:width], room, scale, add)
 	}
+}
+
+// inTwoVectors reports whether AVX2 can keep the sum of a sample's fields in registers.
+func inTwoVectors(dim, width int) bool {
+	return Path() == AVX2 && width > 0 && dim >= vector && dim <= 2*vector
 }
 
 // pairsShape returns how many numbers a field and a sample have.

@@ -678,3 +678,69 @@ axpyrowsnext:
 	JNZ     axpyrows
 	VZEROUPPER
 	RET
+
+// FIELDS turns R9 and R10 into the bytes of a field and of a sample. A field is two vectors, which may overlap, and the
+// second is at R11.
+#define FIELDS \
+	SHLQ         $2, R9       \
+	SHLQ         $2, R10      \
+	LEAQ         -32(R9), R11 \
+	VBROADCASTSS rowsNaN<>(SB), Y15
+
+// func sumFields256(sum, x *float32, dim, width int)
+TEXT ·sumFields256(SB), NOSPLIT, $0-32
+	MOVQ   sum+0(FP), DX
+	MOVQ   x+8(FP), SI
+	MOVQ   dim+16(FP), R9
+	MOVQ   width+24(FP), R10
+	FIELDS
+	VXORPS Y0, Y0, Y0
+	VXORPS Y1, Y1, Y1
+
+field:
+	VADDPS  (SI), Y0, Y0
+	VADDPS  (SI)(R11*1), Y1, Y1
+	ADDQ    R9, SI
+	SUBQ    R9, R10
+	JNZ     field
+	CANONICAL(Y0, Y15, Y2)
+	CANONICAL(Y1, Y15, Y2)
+	VMOVUPS Y0, (DX)
+	VMOVUPS Y1, (DX)(R11*1)
+	VZEROUPPER
+	RET
+
+// func fieldsGrad256(sum, x *float32, dim, width int, dx *float32, dy float32, add bool)
+TEXT ·fieldsGrad256(SB), NOSPLIT, $0-45
+	MOVQ         sum+0(FP), DX
+	MOVQ         x+8(FP), SI
+	MOVQ         dim+16(FP), R9
+	MOVQ         width+24(FP), R10
+	MOVQ         dx+32(FP), DI
+	VBROADCASTSS dy+40(FP), Y5
+	MOVBLZX      add+44(FP), AX
+	FIELDS
+	VMOVUPS      (DX), Y3
+	VMOVUPS      (DX)(R11*1), Y4
+
+field:
+	VSUBPS (SI), Y3, Y0
+	VSUBPS (SI)(R11*1), Y4, Y1
+	VMULPS Y0, Y5, Y0
+	VMULPS Y1, Y5, Y1
+	TESTL  AX, AX
+	JZ     store
+	VADDPS (DI), Y0, Y0
+	VADDPS (DI)(R11*1), Y1, Y1
+
+store:
+	CANONICAL(Y0, Y15, Y2)
+	CANONICAL(Y1, Y15, Y2)
+	VMOVUPS Y0, (DI)
+	VMOVUPS Y1, (DI)(R11*1)
+	ADDQ    R9, SI
+	ADDQ    R9, DI
+	SUBQ    R9, R10
+	JNZ     field
+	VZEROUPPER
+	RET

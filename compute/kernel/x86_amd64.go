@@ -60,3 +60,13 @@ func sumPairs512(y, sums, x *float32, n, dim, width int)
 //
 //go:noescape
 func sumPairsGrad512(dy, sums, x *float32, n, dim, width int, dx *float32, dims *[Line + 1]uint32, add bool)
+
+// sumFields256 adds up the fields of one sample of width numbers, with 8 to 16 dimensions.
+//
+//go:noescape
+func sumFields256(sum, x *float32, dim, width int)
+
+// fieldsGrad256 is SumPairsGrad for one such sample.
+//
+//go:noescape
+func fieldsGrad256(sum, x *float32, dim, width int, dx *float32, dy float32, add bool)

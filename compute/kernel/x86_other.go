@@ -43,3 +43,9 @@ func sumPairs512(y, sums, x *float32, n, dim, width int) { panic(noVector) }
 func sumPairsGrad512(dy, sums, x *float32, n, dim, width int, dx *float32, dims *[Line + 1]uint32, add bool) {
 	panic(noVector)
 }
+
+func sumFields256(sum, x *float32, dim, width int) { panic(noVector) }
+
+func fieldsGrad256(sum, x *float32, dim, width int, dx *float32, dy float32, add bool) {
+	panic(noVector)
+}

@@ -78,20 +78,27 @@ func (t *Table) ask(at *[group]unsafe.Pointer, rows []uint32, lines int) int {
 // findAll looks up the rows of keys, none where there is none.
 func (t *Table) findAll(rows []uint32, keys []shard.Key) {
 	t.index.guessAll(rows, keys)
-	var at [group]unsafe.Pointer
-	for lo := 0; lo < len(rows); lo += group {
-		some := rows[lo:min(lo+group, len(rows))]
-		for i, row := range some {
-			at[i] = nil
-			if row != none {
-				at[i] = unsafe.Pointer(t.key(row))
-			}
-		}
-		prefetch(&at, len(some), 1)
+	if t.rows == 0 || t.confirmsAll(rows, keys) {
+		return
 	}
 	for i, row := range rows {
 		if k := keys[i]; row != none && *t.key(row) != k {
 			rows[i] = t.find(k, spread(k))
 		}
 	}
+}
+
+// confirmsAll reports whether all guesses have their keys, as they nearly always do. It reads the first row for a key without
+// one, because without a branch its cache misses overlap.
+func (t *Table) confirmsAll(rows []uint32, keys []shard.Key) bool {
+	base, shift := t.base, t.rowBits&31
+	behindRows := (t.stride<<shift + 7) &^ 7
+	var differ shard.Key
+	for i, k := range keys[:len(rows)] {
+		has := (int64(rows[i]) - int64(none)) >> 63
+		row := rows[i] & uint32(has)
+		own := (*shard.Key)(unsafe.Add(base[row>>shift], behindRows+int(row&(1<<shift-1))*keyBytes))
+		differ |= (*own ^ k) & shard.Key(has)
+	}
+	return differ == 0
 }

@@ -125,9 +125,15 @@ func (t *Table) gatherLazy(dst []float32, keys []shard.Key, step uint64, fresh b
 	*room = slices.Grow((*room)[:0], optim.BlockRows*t.wholeFloats)[:optim.BlockRows*t.wholeFloats]
 	free := *room
 	var found [ledRows]uint32
+	var at [group]unsafe.Pointer
+	rowLines := lines(t.stride, t.stride)
 	for keys := range slices.Chunk(keys, ledRows) {
-		t.findWhole(found[:len(keys)], keys)
+		t.findAll(found[:len(keys)], keys)
+		asked := 0
 		for i, k := range keys {
+			for asked < min(i+updateGroup, len(keys)) { // a processor drops the prefetches of a longer burst
+				asked += t.ask(&at, found[asked:min(asked+updateGroup/2, len(keys))], rowLines)
+			}
 			weights, row := dst[:t.width], free[:t.wholeFloats]
 			dst = dst[t.width:]
 			switch {

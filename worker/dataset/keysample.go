@@ -15,7 +15,7 @@ const sampledMax = 1 << 16
 // are 0. Keys are hashes, so that is a fair sample. What it holds does not depend on
 // the order in which keys came.
 type keySample struct {
-	// slots is a hash table of size keys, at most half full; 0 is a free one, and the key 0
+	// slots is a hash table of size keys, about half full at most; 0 is a free one, and the key 0
 	// is taken for 1. Their number is a power of two.
 	slots []shard.Key
 	size  int
@@ -41,7 +41,7 @@ func (s *keySample) add(k shard.Key) {
 	if !s.covers(k) {
 		return
 	}
-	if 2*s.size >= len(s.slots) {
+	if 2*s.size > len(s.slots) || len(s.slots) == 0 { // so a full sample thins out before it doubles
 		s.rebuild(max(64, 2*len(s.slots)))
 	}
 	at := s.find(k)
@@ -92,6 +92,7 @@ func (s *keySample) find(k shard.Key) int {
 func (s *keySample) rebuild(slots int) {
 	old := s.slots
 	s.slots, s.size = make([]shard.Key, slots), 0
+	clear(s.slots) // a new page that is read before it is written takes two page faults
 	for _, k := range old {
 		if k != 0 && s.covers(k) {
 			s.slots[s.find(k)] = k

@@ -46,10 +46,10 @@ func padEmpty(b *dataset.Batch) {
 // numberEvents appends the words of the events.
 func (x *index) numberEvents(n *indexer, events *embedding.Events, f *fieldTables) {
 	for i, track := range f.tracks {
-		numbers, offset := n.number(events.TrackKeys(i), track.Field)
-		for _, number := range numbers {
-			x.words = append(x.words, uint32(number+offset)<<1)
-		}
+		n.number(events.TrackKeys(i), track.Field)
+	}
+	for o := len(x.words); o < len(n.numbers); o++ {
+		x.words = append(x.words, uint32(o)<<1)
 	}
 }
 

@@ -37,12 +37,14 @@ type index struct {
 // indexer is the scratch memory of build, which stays in a near cache because the slots share it.
 type indexer struct {
 	valueSorter
-	// values are numbered field by field, so that the hash table of a field stays in the nearest cache. keys are those of
-	// one field, and places says where each occurs.
+	// values are numbered field by field, so that the hash table of a field stays in the nearest cache.
 	values []value
 	field  dedup
-	keys   []shard.Key
-	places []int32
+	// keys are those of the samples, one field after the other, and ends has where each field's end.
+	keys []shard.Key
+	ends []uint32
+	// numbers has the place among the values for each of the keys, and then for each event.
+	numbers []uint32
 	// ranks has the number in the index for each of the values.
 	ranks []uint32
 	// kept are the values that may have a row, and keptRanks their places once they are sorted.
@@ -58,12 +60,11 @@ func (x *index) build(s embedding.Samples, f *fieldTables, known *admitted) {
 	defer indexers.Put(n)
 	fields := len(f.plan.Fields)
 	n.values = n.values[:0]
+	n.numbers = n.numbers[:0]
 	x.words = grow(x.words, int(s.Offsets[s.N*fields]))
-	for field := range fields {
-		n.numberField(x.words, &s, field, fields)
-	}
-	for _, first := range s.Offsets[:s.N*fields] {
-		x.words[first] |= 1
+	n.byField(x.words, &s, fields)
+	for field, end := range n.ends {
+		n.number(n.keys[len(n.numbers):end], field)
 	}
 	x.starts = x.starts[:0]
 	for i := range s.N + 1 {
@@ -74,7 +75,7 @@ func (x *index) build(s embedding.Samples, f *fieldTables, known *admitted) {
 		v := &n.values[i]
 		if v.key == emptyKey && f.plan.HasSequences() {
 			v.field += f.empty
-		} else if parts := f.plan.Fields[v.field]; len(parts) > 0 {
+		} else if parts := f.plan.Fields[v.field]; len(parts) > 0 && parts[0].Key.Buckets > 0 {
 			v.key = parts[0].Key.Row(v.key)
 		}
 	}
@@ -83,12 +84,13 @@ func (x *index) build(s embedding.Samples, f *fieldTables, known *admitted) {
 	copy(x.values, sorted)
 	x.counts = grow(x.counts, len(x.values))
 	clear(x.counts)
-	counts, ranks, words := x.counts, n.ranks, x.words
-	for o, w := range words {
-		rank := ranks[w>>1]
+	counts, ranks, numbers := x.counts, n.ranks, n.numbers
+	for i, number := range numbers {
+		rank := ranks[number]
 		counts[rank]++
-		words[o] = rank<<1 | w&1
+		numbers[i] = rank
 	}
+	renumber(x.words, x.words, numbers)
 }
 
 // sorted returns the values with the common ones, and without those that are known to have no row. It sets ranks.
@@ -101,11 +103,13 @@ func (n *indexer) sorted(f *fieldTables, known *admitted) []value {
 	n.ranks = grow(n.ranks, len(n.values))
 	kept := append(n.kept[:0], f.common...)
 	for i, v := range n.values {
-		if known.fold(v, f) == v {
+		n.ranks[i] = f.commonAt[v.field]
+	}
+	n.keptRanks = known.candidates(n.keptRanks, n.values, f)
+	for _, i := range n.keptRanks {
+		if v := n.values[i]; known.fold(v, f) == v {
 			n.ranks[i] = uint32(len(kept))
 			kept = append(kept, v)
-		} else {
-			n.ranks[i] = f.commonAt[v.field]
 		}
 	}
 	n.kept = kept
@@ -116,30 +120,49 @@ func (n *indexer) sorted(f *fieldTables, known *admitted) []value {
 	return kept
 }
 
-// numberField sets the words of one field of all samples, without their marks.
-func (n *indexer) numberField(words []uint32, s *embedding.Samples, field, fields int) {
-	keys, places := n.keys[:0], n.places[:0]
-	for entry := field; entry < s.N*fields; entry += fields {
-		for o := s.Offsets[entry]; o < s.Offsets[entry+1]; o++ {
-			keys = append(keys, s.Keys[o])
-			places = append(places, o)
+// byField sets keys and ends, and gives each word the place of its key. It reads the samples in their order, and has no
+// branch on the number of a field's values.
+func (n *indexer) byField(words []uint32, s *embedding.Samples, fields int) {
+	n.keys = grow(n.keys, len(words))
+	n.ends = grow(n.ends, fields)
+	keys, next := n.keys, n.ends
+	clear(next)
+	clear(words)
+	for i := range s.N {
+		offsets := s.Offsets[i*fields:][:fields+1]
+		for field := range next {
+			words[offsets[field]] = uint32(field)<<1 | 1
+			next[field] += uint32(offsets[field+1] - offsets[field])
 		}
 	}
-	n.keys, n.places = keys, places
-	numbers, offset := n.number(keys, field)
-	for i, o := range places {
-		words[o] = uint32(numbers[i]+offset) << 1
+	var total uint32
+	for field, count := range next {
+		next[field] = total
+		total += count
+	}
+	var field uint32
+	for o, k := range s.Keys[:len(words)] {
+		first := words[o] & 1
+		field = field&(first-1) | words[o]>>1
+		at := next[field]
+		next[field] = at + 1
+		keys[at] = k
+		words[o] = at<<1 | first
 	}
 }
 
-// number appends the different values among some keys of a field. A key's place among all values is its number plus the offset.
-func (n *indexer) number(keys []shard.Key, field int) (numbers []int32, offset int32) {
-	offset = int32(len(n.values)) - 1
+// number appends the different values among some keys of a field, and the number of each key.
+func (n *indexer) number(keys []shard.Key, field int) {
+	offset := int32(len(n.values)) - 1
 	n.field.collect(keys)
+	values, numbers := n.values, n.numbers
 	for _, k := range n.field.first[1:] {
-		n.values = append(n.values, value{k, int32(field)})
+		values = append(values, value{k, int32(field)})
 	}
-	return n.field.Index, offset
+	for _, number := range n.field.Index {
+		numbers = append(numbers, uint32(number+offset))
+	}
+	n.values, n.numbers = values, numbers
 }
 
 // findRows sets the keys and the occurrences of each table's rows, and the line of each value.
@@ -189,22 +212,37 @@ func (x *index) readCommon(tables []tableRows, f *fieldTables) {
 	lo, first := 0, 0
 	for table, hi := range x.ends {
 		r := &tables[table]
-		for i := lo; i < hi && len(f.plan.Tables[table].Common) > 0; i++ {
-			if !embedding.Absent(r.values[(int(x.lines[i])-first)*r.width:]) {
-				continue
-			}
+		before := len(x.rowless)
+		if len(f.plan.Tables[table].Common) > 0 {
+			x.findRowless(r, lo, hi, first)
+		}
+		for _, i := range x.rowless[before:] {
 			common := &x.commonRows[x.values[i].field]
 			if *common == 0 {
 				*common, _ = slices.BinarySearch(r.unique.Keys, f.commonOf(x.values[i]).key)
 			}
 			r.unique.Counts[*common] += x.counts[i]
 			x.lines[i] = uint32(first + *common)
-			x.rowless = append(x.rowless, int32(i))
 		}
 		first += len(r.unique.Keys)
 		lo = hi
 	}
 	x.direct = x.direct && len(x.rowless) == 0
+}
+
+// findRowless appends to rowless those of the values [lo, hi) of a table, whose rows begin at a line.
+func (x *index) findRowless(r *tableRows, lo, hi, line int) {
+	n := len(x.rowless)
+	rowless := slices.Grow(x.rowless, hi-lo)[:n+hi-lo]
+	for i, own := range x.lines[lo:hi] {
+		rowless[n] = int32(lo + i)
+		absent := 0
+		if embedding.Absent(r.values[(int(own)-line)*r.width:]) { // compiled without a branch
+			absent = 1
+		}
+		n += absent
+	}
+	x.rowless = rowless[:n]
 }
 
 // offsets returns those of the slot's data. The cache of records does not keep them, because they are seldom needed.

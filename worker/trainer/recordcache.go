@@ -249,16 +249,12 @@ func (t *Trainer) numberInSplit(s *slot, split *keptSplit, kept *keptLane) []uin
 	split.reserve(len(x.values))
 	split.ofLane = grow(split.ofLane, len(x.values))
 	numbers := split.ofLane
-	rowless := x.rowless
-	for i, v := range x.values {
-		folds := false
-		if len(rowless) > 0 && int(rowless[0]) == i {
-			rowless = rowless[1:]
-			folds = settles[fields.of[v.field]]
-		}
-		switch {
-		case !folds:
-			numbers[i] = split.of(v)
+	for i := range numbers {
+		numbers[i] = unnumbered
+	}
+	for _, i := range x.rowless {
+		switch v := x.values[i]; {
+		case !settles[fields.of[v.field]]:
 		case s.records.counted:
 			numbers[i] = split.of(fields.commonOf(v))
 		default:
@@ -266,6 +262,7 @@ func (t *Trainer) numberInSplit(s *slot, split *keptSplit, kept *keptLane) []uin
 			kept.open = append(kept.open, v)
 		}
 	}
+	split.fillIn(numbers, x.values)
 	return numbers
 }
 

@@ -34,6 +34,22 @@ func (a *admitted) fold(v value, fields *fieldTables) value {
 	return v
 }
 
+// candidates returns the places of the values that the filters let pass, in the memory of places. No processor foresees which
+// these are, so it has no branch on that.
+func (a *admitted) candidates(places []uint32, values []value, fields *fieldTables) []uint32 {
+	places = grow(places, len(values))
+	n := 0
+	for i, v := range values {
+		places[n] = uint32(i)
+		if set := &a.tables[fields.of[v.field]]; len(set.slots) > 0 {
+			n += set.passes(v.key)
+		} else {
+			n++
+		}
+	}
+	return places[:n]
+}
+
 // keySet is a hash table that is at most half full. 0 marks a free slot.
 type keySet struct {
 	slots []shard.Key
@@ -52,8 +68,11 @@ func newKeySet(keys []shard.Key) keySet {
 	return s
 }
 
-func (s *keySet) has(k shard.Key) bool {
-	return s.filter[slotOf(k)&uint64(len(s.filter)-1)]>>(k%8)&1 != 0 && *s.slot(k) == k
+func (s *keySet) has(k shard.Key) bool { return s.passes(k) != 0 && *s.slot(k) == k }
+
+// passes returns the filter's bit for a key.
+func (s *keySet) passes(k shard.Key) int {
+	return int(s.filter[slotOf(k)&uint64(len(s.filter)-1)] >> (k % 8) & 1)
 }
 
 func (s *keySet) slot(k shard.Key) *shard.Key {

@@ -49,7 +49,7 @@ func newFieldTables(p *embedding.Plan) *fieldTables {
 	for range p.Fields {
 		f.of = append(f.of, int32(len(p.Tables)))
 	}
-	f.commonAt = make([]uint32, len(p.Fields))
+	f.commonAt = make([]uint32, len(f.of))
 	taken := map[value]bool{}
 	for field, parts := range p.Fields {
 		if len(parts) > 0 && len(p.Tables[parts[0].Table].Common) > 0 {
@@ -132,6 +132,32 @@ func (n *numbering) of(v value) uint32 {
 		}
 		if n.values[*slot-1] == v {
 			return *slot - 1
+		}
+	}
+}
+
+// unnumbered marks what fillIn is to number.
+const unnumbered = ^uint32(0)
+
+// fillIn is of for the values whose number is unnumbered. It reads the first slots of many and then their values, so that
+// these cache misses overlap.
+func (n *numbering) fillIn(numbers []uint32, values []value) {
+	var places, guesses [256]uint32
+	for lo := 0; lo < len(values); lo += len(places) {
+		wanted := 0
+		for i := lo; i < min(lo+len(places), len(values)); i++ {
+			places[wanted] = uint32(i)
+			wanted += int(numbers[i] >> 31)
+		}
+		for j, i := range places[:wanted] {
+			guesses[j] = n.slots[slotOf(values[i].key)&uint64(len(n.slots)-1)] - 1
+		}
+		for j, i := range places[:wanted] {
+			if guess := guesses[j]; guess != unnumbered && n.values[guess] == values[i] {
+				numbers[i] = guess
+			} else {
+				numbers[i] = n.of(values[i])
+			}
 		}
 	}
 }

@@ -42,6 +42,8 @@ type Field struct {
 	edgeWeight float32
 	// deviation is 0 unless the field is standardized.
 	mean, deviation float64
+	// run is how many fields from this one on are unchanged, so that they can be copied together.
+	run int
 }
 
 // Member is a field of a cross.
@@ -102,6 +104,7 @@ func New(fields []job.Field) (*Plan, error) {
 			p.Fields[i].Members = append(p.Fields[i].Members, newMember(of, f.BinsOf(len(of.edges))))
 		}
 	}
+	p.findRuns()
 	return p, nil
 }
 
@@ -130,12 +133,12 @@ func bin(edges []float32, x float32) (at int) {
 func (f *Field) Append(keys []shard.Key, weights []float32, k shard.Key, x float32) ([]shard.Key, []float32) {
 	var ownKeys [3]shard.Key
 	var ownWeights [3]float32
-	n := f.put(ownKeys[:], ownWeights[:], k, x)
+	n := f.put(ownKeys[:], ownWeights[:], k, x, bin(f.edges, x))
 	return append(keys, ownKeys[:n]...), append(weights, ownWeights[:n]...)
 }
 
-// put is Append into slices that have room. It returns the number of values.
-func (f *Field) put(keys []shard.Key, weights []float32, k shard.Key, x float32) (n int) {
+// put is Append into slices that have room, for a number whose bin is known. It returns the number of values.
+func (f *Field) put(keys []shard.Key, weights []float32, k shard.Key, x float32, at int) (n int) {
 	if k == f.missing {
 		keys[0], weights[0] = k, 1
 		return 1
@@ -145,7 +148,7 @@ func (f *Field) put(keys []shard.Key, weights []float32, k shard.Key, x float32)
 		keys[0], weights[0] = k, float32(min(max(z, -job.StandardMax), job.StandardMax))
 		return 1
 	}
-	at, last := bin(f.edges, x), len(f.edges)-1
+	last := len(f.edges) - 1
 	var share float32
 	if at == last || x <= f.edges[at] {
 		keys[0], weights[0], n = f.edgeKeys[at], f.edgeWeight, 1
@@ -225,25 +228,88 @@ func (p *Plan) Write(to, b *block.Batch) {
 	offsets := slices.Grow(to.Offsets[:0], b.N*len(p.Fields)+1)[:b.N*len(p.Fields)+1]
 	offsets[0] = 0
 	n, rawKeys, rawWeights := 0, b.Keys, b.Weights[:len(b.Keys)]
+	var room [64][binRows]int32
+	bins := slices.Grow(room[:0], len(p.Fields))[:len(p.Fields)]
 	for r := range b.N {
+		if r%binRows == 0 {
+			p.findBins(bins, b, r)
+		}
 		row, ends := b.Offsets[r*b.Fields:][:b.Fields+1], offsets[1+r*len(p.Fields):][:len(p.Fields)]
-		for i := range ends {
+		for i := 0; i < len(ends); i++ {
 			switch f := &p.Fields[i]; {
+			case f.run > 1:
+				from := row[f.From:][:f.run+1]
+				shift(ends[i:], from[1:], int32(n)-from[0])
+				copy(keys[n:], rawKeys[from[0]:from[f.run]])
+				n += copy(weights[n:], rawWeights[from[0]:from[f.run]])
+				i += f.run - 1
 			case f.From < 0:
 				keys[n], weights[n] = f.cross(b, row), 1
 				n++
-			case f.Unchanged():
+			case f.run == 1:
 				for at := row[f.From]; at < row[f.From+1]; at++ {
 					keys[n], weights[n] = rawKeys[at], rawWeights[at]
 					n++
 				}
 			default:
-				n += f.put(keys[n:], weights[n:], rawKeys[row[f.From]], rawWeights[row[f.From]])
+				n += f.put(keys[n:], weights[n:], rawKeys[row[f.From]], rawWeights[row[f.From]], int(bins[i][r%binRows]))
 			}
 			ends[i] = int32(n)
 		}
 	}
 	to.Keys, to.Weights, to.Offsets = keys[:n], weights[:n], offsets
+}
+
+// shift copies offsets, and adds to them.
+func shift(to, from []int32, by int32) {
+	for i, offset := range from {
+		to[i] = offset + by
+	}
+}
+
+// findRuns sets the run of each field.
+func (p *Plan) findRuns() {
+	run := 0
+	for i := range slices.Backward(p.Fields) {
+		run++
+		if !p.Fields[i].Unchanged() {
+			run = 0
+		}
+		p.Fields[i].run = run
+	}
+}
+
+// binRows is how many numbers of a field are searched side by side. Each step of a single search would wait for the one before.
+const binRows = 16
+
+// findBins sets, by field, the bins of the numbers in the rows from the first on.
+func (p *Plan) findBins(bins [][binRows]int32, b *block.Batch, first int) {
+	var numbers [binRows]float32
+	for i := range p.Fields {
+		f := &p.Fields[i]
+		if len(f.edges) == 0 {
+			continue
+		}
+		for r := range min(binRows, b.N-first) {
+			numbers[r] = b.Weights[b.Offsets[(first+r)*b.Fields+f.From]]
+		}
+		binAll(&bins[i], f.edges, &numbers)
+	}
+}
+
+// binAll is bin for several numbers.
+func binAll(bins *[binRows]int32, edges []float32, numbers *[binRows]float32) {
+	clear(bins[:])
+	for n := len(edges); n > 1; n -= n >> 1 {
+		half := int32(n >> 1)
+		for r := range bins {
+			var above int32
+			if edges[bins[r]+half] <= numbers[r] {
+				above = 1
+			}
+			bins[r] += -above & half
+		}
+	}
 }
 
 // cross returns the key of a cross in the row of a raw batch that has these offsets.

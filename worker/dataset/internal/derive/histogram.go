@@ -16,13 +16,10 @@ type Histogram struct {
 	Cells   []Cell
 	Largest float32
 	// Bands take the place of Cells if the numbers have weights.
-	Bands  map[int]*Histogram
-	places map[uint32]int32 // in Cells
-	// guesses has places that were found lately, by a hash. Most numbers recur, and a guess is checked faster than a map is asked.
-	guesses [1 << guessBits]int32
+	Bands map[int]*Histogram
+	// places is a hash table of the places in Cells, plus 1. It is at most half full.
+	places []int32
 }
-
-const guessBits = 9
 
 // Cell counts the numbers that differ only in the ignored bits.
 type Cell struct {
@@ -36,9 +33,13 @@ func (h *Histogram) Add(x float32, times int64) {
 		x = 0 // not -0
 	}
 	if len(h.Cells) == 0 {
-		h.places, h.Largest = map[uint32]int32{}, x
+		h.Largest = x
 	}
 	h.Largest = max(h.Largest, x)
+	if 2*len(h.Cells) >= len(h.places) {
+		h.places = make([]int32, 2<<bits.Len(uint(len(h.Cells))))
+		h.raise(h.Level)
+	}
 	h.put(Cell{x, times})
 	for len(h.Cells) > h.Limit {
 		var used uint32 // whole numbers end in many bits of 0, and ignoring these merges no cells
@@ -51,19 +52,22 @@ func (h *Histogram) Add(x float32, times int64) {
 
 func (h *Histogram) put(c Cell) {
 	key := math.Float32bits(c.Least) >> h.Level
-	guess := &h.guesses[key*0x9e3779b1>>(32-guessBits)]
-	if int(*guess) >= len(h.Cells) || math.Float32bits(h.Cells[*guess].Least)>>h.Level != key {
-		at, ok := h.places[key]
-		if !ok {
-			h.places[key], h.Cells = int32(len(h.Cells)), append(h.Cells, c)
+	for at := uint64(key) * 0x9e3779b97f4a7c15 >> 40; ; at++ {
+		place := &h.places[at&uint64(len(h.places)-1)]
+		if *place == 0 {
+			h.Cells = append(h.Cells, c)
+			*place = int32(len(h.Cells))
 			return
 		}
-		*guess = at
+		if to := &h.Cells[*place-1]; math.Float32bits(to.Least)>>h.Level == key {
+			to.Least = min(to.Least, c.Least)
+			to.Count += c.Count
+			return
+		}
 	}
-	to := &h.Cells[*guess]
-	to.Least, to.Count = min(to.Least, c.Least), to.Count+c.Count
 }
 
+// raise enters the cells anew, at a level.
 func (h *Histogram) raise(level int) {
 	cells := h.Cells
 	h.Level, h.Cells = level, cells[:0]
