@@ -3,7 +3,6 @@
 package scale
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -72,14 +71,33 @@ func (m *meter) most() (bytes, requests int64) {
 	return bytes, requests
 }
 
-// check fails if a worker has read more than 1.3 times its share of so many passes over size bytes.
-func (m *meter) check(what string, size int64, passes int) {
+// check fails if a worker has read more than 1.3 times its share of size bytes.
+func (m *meter) check(what string, size int64) {
 	m.c.t.Helper()
 	bytes, requests := m.most()
-	ratio := float64(bytes) * float64(len(m.c.workers)) / float64(size) / float64(passes)
+	ratio := float64(bytes) * float64(len(m.c.workers)) / float64(size)
 	m.c.t.Logf("%s: a worker has read at most %.1f MB, %.2f times its share; %d requests in all", what, mb(bytes), ratio, requests)
 	if ratio > 1.3 {
 		m.c.t.Errorf("%s: %.2f times the share", what, ratio)
+	}
+}
+
+// checkWithTest is check for an epoch and a test over size bytes each. An idle worker takes blocks of the test from a slower one,
+// so the shares of that are a matter of speed. But each worker reads its share of the epoch, and none repeats another's.
+func (m *meter) checkWithTest(size int64) {
+	m.c.t.Helper()
+	var all int64
+	for _, w := range m.c.workers {
+		read := m.c.bucket.of(w.name).read - m.seen[w.name].read
+		if share := size / int64(len(m.c.workers)); read < share*9/10 {
+			m.c.t.Errorf("%s has read %.1f MB, and its share of the epoch is %.1f", w.name, mb(read), mb(share))
+		}
+		all += read
+	}
+	ratio := float64(all) / float64(2*size)
+	m.c.t.Logf("epoch and test: the workers have read %.2f times the data", ratio)
+	if ratio > 1.3 {
+		m.c.t.Errorf("epoch and test: %.2f times the data", ratio)
 	}
 }
 
@@ -116,10 +134,10 @@ func TestEachWorkerReadsItsShare(t *testing.T) {
 
 	c.submit(job, sharedFlags("first", workers)...)
 	c.untilDataAreOpen(c.workers) // there is no server yet
-	m.check("first pass", size, 1)
+	m.check("first pass", size)
 	server := c.addServer()
 	want := c.result("first").ModelHash
-	m.check("epoch", size, 1)
+	m.check("epoch", size)
 	t.Logf("a worker: %v", c.workers[0].usage())
 
 	// The second job stands still in its middle.
@@ -154,7 +172,7 @@ func TestANewWorkerTrainsAfterOnePercent(t *testing.T) {
 	c := startCluster(t, shape{workers: workers, bucket: b, adjust: withoutDiskCache(t)})
 	c.submit(criteoJob(b.url("data")), sharedFlags("large", workers)...)
 	c.untilDataAreOpen(c.workers)
-	(&meter{c, map[string]traffic{}}).check("first pass", size, 1)
+	(&meter{c, map[string]traffic{}}).check("first pass", size)
 	t.Logf("%.0f MB; a worker: %v; the coordinator: %v", mb(size), c.workers[0].usage(), c.coordinator.usage())
 	server := c.addServer()
 	c.until("the job trains", func() bool { return c.step() >= 10 })
@@ -216,22 +234,23 @@ func TestTextIsReadByShares(t *testing.T) {
 
 	c.submit(job, flags("first")...)
 	c.untilDataAreOpen(c.workers)
-	m.check("first pass", size, 1)
+	m.check("first pass", size)
 	c.addServer()
 	want := c.result("first")
-	m.check("epoch and test", size, 2)
+	m.checkWithTest(size)
 
 	must(t, os.Chtimes(path, time.Time{}, info.ModTime().Add(time.Second)))
 	victim := c.workers[0]
-	stuck := map[string]int64{} // for all, or the others could take every piece before the victim asks for one
-	for _, w := range c.workers {
-		stuck[w.name] = b.of(w.name).read + 200_000 // more than the listing and the header
-	}
-	limit(func(client string) int64 { return cmp.Or(stuck[client], 1<<62) })
+	stuck := b.of(victim.name).read + 200_000 // more than the listing and the header
+	limit(func(client string) int64 {
+		if client == victim.name {
+			return stuck
+		}
+		return 1 << 62
+	})
 	c.submit(job, flags("second")...)
-	c.until("a worker is in its piece", func() bool { return b.of(victim.name).read >= stuck[victim.name] })
+	c.until("a worker is in its piece", func() bool { return b.of(victim.name).read >= stuck })
 	victim.kill()
-	limit(nil)
 	if got := c.result("second"); got.ModelHash != want.ModelHash || got.Metrics["test"] != want.Metrics["test"] || got.Metrics["test"].AUC < 0.6 {
 		t.Errorf("%+v, want %+v", got, want)
 	}

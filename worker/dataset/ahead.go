@@ -86,30 +86,42 @@ type passing struct {
 	done chan struct{}
 }
 
-// passingMax is how far apart those who read one run of rows side by side may be, in units.
-const passingMax = 16
+// Those who read one run of rows side by side are at most passingReads reads and passingMax units apart. A reader further
+// ahead has skipped rows, which another worker scores.
+const passingReads, passingMax = 2, 16
 
-// inOrder returns the block of unit i for Read. In a shared set, consecutive units are decoded one after the other whoever
-// asks for them, so that one reader of the file serves all, and a reader that goes on finds the next one ready.
-func (p *Split) inOrder(ctx context.Context, i int) (*block.Block, error) {
-	if p.set.shared() {
-		select {
-		case <-p.pass(i):
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
+// inOrder returns how a Read of so many rows gets the block of unit i. In a shared set, consecutive units are decoded one after
+// the other whoever asks for them, so that one reader of the file serves all, and a reader that goes on finds the next one ready.
+func (p *Split) inOrder(rows int64) func(ctx context.Context, i int) (*block.Block, error) {
+	return func(ctx context.Context, i int) (*block.Block, error) {
+		if p.set.shared() {
+			select {
+			case <-p.pass(i, rows):
+			case <-ctx.Done():
+				return nil, context.Cause(ctx)
+			}
 		}
+		return p.set.cache.get(ctx, p.units[i])
 	}
-	return p.set.cache.get(ctx, p.units[i])
+}
+
+// goesOn reports whether a read of so many rows in unit i belongs to the run that is passing. p.mu is held.
+func (p *Split) goesOn(i int, rows int64) bool {
+	if len(p.passing) == 0 {
+		return false
+	}
+	last := p.passing[len(p.passing)-1].unit
+	return i >= p.passing[0].unit && i <= last+passingMax && p.start[i]-p.start[last+1] <= passingReads*rows
 }
 
 // pass has the units up to i decoded, and returns what is closed when that one is.
-func (p *Split) pass(i int) <-chan struct{} {
+func (p *Split) pass(i int, rows int64) <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	next, last := i, i
 	before := make(chan struct{})
 	close(before)
-	if n := len(p.passing); n > 0 && i >= p.passing[0].unit && i <= p.passing[n-1].unit+passingMax {
+	if n := len(p.passing); p.goesOn(i, rows) {
 		next, before = p.passing[n-1].unit+1, p.passing[n-1].done
 		if i > p.passing[0].unit {
 			last = min(i+1, len(p.units)-1)

@@ -95,6 +95,22 @@ func filesOf(t testing.TB, format string, files map[string]string) job.Data {
 	return d
 }
 
+func TestAWorkerDecodesNoUnitsThatItSkips(t *testing.T) {
+	const unit = source.BlockRows
+	s, err := openShared(t, filesOf(t, "csv", map[string]string{"train.csv": "label,a,b\n" + strings.Repeat("1,u,v\n", 8*unit)}), 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, lo := range []int64{0, 6 * unit} {
+		if err := s.splits["train"].Read(t.Context(), new(Batch), lo, lo+2048); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := s.cache.misses.Load(); got != 2 {
+		t.Errorf("two reads have decoded %d units", got)
+	}
+}
+
 func TestASharedPassFindsWhatOpenFinds(t *testing.T) {
 	t.Parallel()
 	const unit, n = source.BlockRows, 3*source.BlockRows + 77

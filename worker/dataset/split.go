@@ -75,7 +75,7 @@ func (p *Split) Positives() (int64, bool) {
 
 // Read fills dst with the rows [lo, hi) in the order of the files. They are for scoring, so a field with a scoring value has that.
 func (p *Split) Read(ctx context.Context, dst *Batch, lo, hi int64) error {
-	return p.readBy(ctx, p.inOrder, dst, lo, hi)
+	return p.readBy(ctx, p.inOrder(hi-lo), dst, lo, hi)
 }
 
 // fetcher returns the block of a split's unit.
@@ -95,7 +95,7 @@ func (p *Split) readBy(ctx context.Context, fetch fetcher, dst *Batch, lo, hi in
 }
 
 func (p *Split) readRaw(ctx context.Context, dst *Batch, lo, hi int64) error {
-	return p.readRawBy(ctx, p.inOrder, dst, lo, hi)
+	return p.readRawBy(ctx, p.inOrder(hi-lo), dst, lo, hi)
 }
 
 func (p *Split) readRawBy(ctx context.Context, fetch fetcher, dst *Batch, lo, hi int64) error {
