@@ -14,10 +14,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/internal/cost"
 )
 
-var (
-	fitPrices = flag.Bool("fit", false, "rewrite the prices of the estimate from testdata/steps.jsonl")
-	allRows   = flag.Bool("all-rows", false, "also require the estimate to meet the measurements that it was fitted to")
-)
+var fitPrices = flag.Bool("fit", false, "rewrite the prices of the estimate from testdata/steps.jsonl")
 
 // measuredJob is a line of testdata/steps.jsonl, which e2e/measure/cluster.py writes. Its first run is on the smallest cluster.
 type measuredJob struct {
@@ -70,7 +67,7 @@ func (r measuredRun) estimated(prices cost.Work) (worker, server float64) {
 
 func timesOff(a, b float64) float64 { return max(a/b, b/a) }
 
-// The speed-up that the busiest process allows is estimated within a quarter for a job that the prices were not fitted to.
+// The speed-up that the busiest process allows is estimated within a quarter, also for a job that the prices were not fitted to.
 func TestTheEstimateMeetsTheMeasurements(t *testing.T) {
 	prices := cost.Typical().Prices()
 	checked := false
@@ -83,7 +80,7 @@ func TestTheEstimateMeetsTheMeasurements(t *testing.T) {
 			estimated := max(first.estimated(prices)) / max(worker, server)
 			t.Logf("%-8s %d,%d,%d  worker %5.1f ms, estimated %5.1f  server %5.1f ms, estimated %5.1f  speed-up %.2f, estimated %.2f",
 				m.Name, r.cluster.Workers, r.cluster.PS, r.cluster.Replicas, r.Worker, worker, r.Server, server, measured, estimated)
-			if timesOff(measured, estimated) > 1.25 && (!m.Fitted || *allRows) {
+			if timesOff(measured, estimated) > 1.25 {
 				t.Errorf("%s on %+v: the speed-up is %.2f, and the estimate %.2f", m.Name, r.cluster, measured, estimated)
 			}
 		}
@@ -95,8 +92,8 @@ func TestTheEstimateMeetsTheMeasurements(t *testing.T) {
 
 // profiled are rough prices from profiles. Some kinds of work nearly always come together, so the measurements cannot tell them
 // apart, and a fit without these would give all their cost to one.
-var profiled = cost.Work{Weight: 1e-10, Value: 1e-8, Field: 1e-7, Pulled: 3e-7, Gradient: 2e-9, Read: 2e-7, Added: 2e-9, Merged: 2e-9, Row: 5e-7, Update: 3e-8,
-	Dense: 8e-9, Logged: 2e-9, Replica: 5e-4, Call: 1e-4, Byte: 1e-9}
+var profiled = cost.Work{Record: 5e-7, Weight: 1e-10, Value: 1e-8, Field: 1e-7, Pulled: 3e-7, Gradient: 2e-9, Read: 2e-7, Added: 2e-9, Merged: 2e-9, Row: 5e-7, Update: 3e-8,
+	Dense: 8e-9, Logged: 2e-9, Replica: 5e-4, Call: 1e-4, Section: 2e-6, Byte: 1e-9}
 
 // misfit adds up the squares of the logarithmic errors. What all times of a job are off by counts as a single error, because
 // a machine's speed changes from one job to the next. Doubling a price counts as much as an error of a twentieth in one time.

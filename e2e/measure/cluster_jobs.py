@@ -91,7 +91,9 @@ JOBS = {
         # These two tell the cost of the network and of calls from that of rows.
         variant("wide", 50, "train.batch_size=4096 model.hidden=[512,256] model.embedding_dim=32"),
         variant("narrow", 400, "train.batch_size=1024 model.hidden=[32] model.embedding_dim=4"),
+        # This one tells the cost of a field from that of a record.
+        Job("fields", 500_000, ids=26, numbers=13, vocabulary=50_000, window=(6, 100), settings=f"train.batch_size=4096 {ONLY_STEPS}"),
         # The estimate is checked on this one, and never fitted to it.
-        Job("other", 500_000, ids=26, numbers=13, vocabulary=50_000, window=(6, 50), settings=f"train.batch_size=4096 {ONLY_STEPS}"),
+        Job("other", 900_000, ids=20, numbers=3, vocabulary=300_000, window=(6, 46), settings=f"train.batch_size=16384 {ONLY_STEPS}"),
     )
 }

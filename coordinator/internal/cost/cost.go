@@ -9,7 +9,7 @@ import "math"
 
 // Job is what the time of a step depends on in a job.
 type Job struct {
-	Batch, Lanes, Shards, Replicas, Depth int
+	Batch, Lanes, Shards, Replicas, Depth, Tables int
 	// Fields is the number of rows that a record reads, of which Numbers are those of numeric fields. Width is the number of weights in a row.
 	Fields, Numbers, Width int
 	// Weights is the number of dense weights. DenseBytes is what they take on the network, and ShardBytes the most of that on one shard.

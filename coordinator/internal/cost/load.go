@@ -40,6 +40,7 @@ func LoadOf(j Job, workers, servers int) Load {
 
 	// One worker.
 	calls := shards * (1 + pushes)
+	sections := calls * float64(j.Tables)
 	pulls := math.Ceil(records / pullRecords)
 	read := pulls * j.rows(records/pulls)
 	rowBytes := 12 + 4*width
@@ -79,13 +80,14 @@ func LoadOf(j Job, workers, servers int) Load {
 		l.workerIn, l.workerOut = l.workerIn+largest, l.workerOut+2*largest
 	}
 	l.Server.Call, l.Server.Byte = l.workers*calls*led, l.serverIn+l.serverOut
+	l.Server.Section = l.workers * sections * led
 	if l.workers*pushes > 1 && !j.Apart {
 		l.Server.Added = pushIn
 		l.Server.Merged = pushIn * math.Log2(l.workers*pushes)
 	}
 
 	fields := records * float64(j.Fields)
-	l.Worker = Work{Weight: records * float64(j.Weights), Value: fields * width, Field: fields, Pulled: read,
-		Gradient: l.lanes * (j.rows(records/l.lanes)*width + float64(j.Weights)), Call: calls, Byte: l.workerIn + l.workerOut}
+	l.Worker = Work{Record: records, Weight: records * float64(j.Weights), Value: fields * width, Field: fields, Pulled: read,
+		Gradient: l.lanes * (j.rows(records/l.lanes)*width + float64(j.Weights)), Call: calls, Section: sections, Byte: l.workerIn + l.workerOut}
 	return l
 }

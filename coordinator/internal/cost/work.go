@@ -3,6 +3,7 @@ package cost
 // Work has a number for each kind of work: how much of it a process does in a step, or the seconds that a core takes for one unit.
 type Work struct {
 	// A worker does these.
+	Record   float64 // shuffling one record, and its loss
 	Weight   float64 // the matrix products of one record, for one dense weight
 	Value    float64 // the rest of the model, for one value that a record reads
 	Field    float64 // decoding one field of a record, and finding its row
@@ -20,15 +21,16 @@ type Work struct {
 	Replica float64 // what Raft does for one replica in a step, whatever its size
 
 	// Both do these.
-	Call float64 // one side of a remote call
-	Byte float64 // sending or receiving one byte, with TLS
+	Call    float64 // one side of a remote call
+	Section float64 // the part of one table in a pull or a push, whatever its rows
+	Byte    float64 // sending or receiving one byte, with TLS
 }
 
 // At returns the seconds that the work takes at these prices.
 func (w Work) At(p Work) float64 {
-	worker := w.Weight*p.Weight + w.Value*p.Value + w.Field*p.Field + w.Pulled*p.Pulled + w.Gradient*p.Gradient
+	worker := w.Record*p.Record + w.Weight*p.Weight + w.Value*p.Value + w.Field*p.Field + w.Pulled*p.Pulled + w.Gradient*p.Gradient
 	server := w.Read*p.Read + w.Added*p.Added + w.Merged*p.Merged + w.Row*p.Row + w.Update*p.Update + w.Dense*p.Dense + w.Logged*p.Logged + w.Replica*p.Replica
-	return worker + server + w.Call*p.Call + w.Byte*p.Byte
+	return worker + server + w.Call*p.Call + w.Section*p.Section + w.Byte*p.Byte
 }
 
 // Prices are the seconds that a core takes, before the Slowdown.
