@@ -37,6 +37,8 @@ type Input struct {
 	Shuffled bool
 	// Window is the label delay of an update whose job has none: see Since.
 	Window *LabelDelay
+	// Shift is the last lasting change of the label, for a retraining.
+	Shift LabelShift
 }
 
 // Next derives the job that follows an earlier one. That job keeps a checkpoint of its model, for the one after it.
@@ -96,7 +98,7 @@ func (s *Source) retraining(in Input) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	edits := fresh.newestEdits()
+	edits := append(fresh.newestEdits(), in.Shift.edits(fresh)...)
 	if fresh.Spec.Data.Holdout != nil && fresh.Spec.Train.FinalStage == nil {
 		edits = append(edits, edit{"spec.train.final_stage", struct{}{}}) // the updates have learned the newest records
 	}

@@ -95,3 +95,22 @@ func TestAStandaloneFileIsTheSameJob(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyARetrainingGetsALabelShiftThatFits(t *testing.T) {
+	halved := LabelShift{Time: 86400, Before: 0.2, After: 0.1}
+	for _, c := range []struct {
+		purpose Purpose
+		shift   LabelShift
+		want    *LabelShift
+	}{
+		{ForRetraining, halved, &LabelShift{"day", 86400, 0.2, 0.1}},
+		{ForUpdate, halved, nil},
+		{ForRetraining, LabelShift{}, nil},
+		{ForRetraining, LabelShift{Time: 86400, Before: 0.2, After: 1}, nil},
+	} {
+		got := mustNext(t, mustSource(t, datedJob), c.purpose, Input{Shift: c.shift}).Spec.Data.LabelShift
+		if !reflect.DeepEqual(got, c.want) {
+			t.Errorf("purpose %d with %+v gets %+v", c.purpose, c.shift, got)
+		}
+	}
+}

@@ -97,6 +97,7 @@ var settings = map[string]setting{
 	"spec.data.label":               {effect: otherTarget},
 	"spec.data.label_delay":         {},
 	"spec.data.label_delay.window":  {writer: byFathom},
+	"spec.data.label_shift":         {writer: byFathom},
 	"spec.data.learned":             {writer: byFathom},
 	"spec.data.logged":              {writer: byFathom},
 	"spec.data.max_bad_records":     {},

@@ -91,6 +91,8 @@ type Data struct {
 	Holdout *Holdout `json:"holdout,omitempty"`
 	// LabelDelay leaves out the records whose labels may still change.
 	LabelDelay *LabelDelay `json:"label_delay,omitempty"`
+	// LabelShift adjusts the records from before a lasting change.
+	LabelShift *LabelShift `json:"label_shift,omitempty"`
 	// Learned has marks and samples (see learned.go) of the records that the earlier models have trained on, and in the job of
 	// a trained model also those of its own. Seen names the held-out splits in which the workers have found a mark.
 	Learned []string `json:"learned,omitempty"`

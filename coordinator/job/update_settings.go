@@ -51,6 +51,7 @@ func (u *Updates) ExpireSeconds() int64 {
 
 func (c *checker) updates(j *Job) {
 	c.labelDelay(&j.Spec.Data)
+	c.labelShift(&j.Spec.Data)
 	switch u := j.Spec.Updates; {
 	case u == nil:
 	case j.Spec.Data.Events != nil:

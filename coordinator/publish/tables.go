@@ -38,6 +38,11 @@ func (*Publisher) Periods(ctx context.Context, checkpoint string) ([]chain.Findi
 	return findingsOf(found), err
 }
 
+// LabelShift implements continuous.Tables.
+func (*Publisher) LabelShift(ctx context.Context, checkpoint string) (job.LabelShift, error) {
+	return gate.LabelShift(ctx, checkpoint)
+}
+
 // Review implements continuous.Tables.
 func (*Publisher) Review(ctx context.Context, models string, j *job.Job, periods [][]chain.File, checkpoint string) ([]chain.Finding, error) {
 	request := gate.Reviewed{Root: j.Spec.Data.Root, Gate: j.Spec.Gate}

@@ -75,7 +75,7 @@ func Bool(x bool) Value {
 
 // NewValues returns a reader of the columns that the fields of d read.
 func NewValues(d job.Data) (*Values, error) {
-	d.LabelDelay = nil
+	d.LabelDelay, d.LabelShift = nil, nil
 	d.Weight, d.Group, d.Holdout, d.Lacking = "", "", nil, append(d.LabelColumns(), d.FixedColumns()...)
 	s, err := schema.New(d, d.ResolvedFields())
 	if err != nil {

@@ -45,8 +45,8 @@ func (f *follower) jobOf(l, head *chain.Link, from string, files named) (*job.Jo
 }
 
 // freshJob is the job that retrains the model of a link from scratch on some files.
-func (f *follower) freshJob(head *chain.Link, files named) (*job.Job, error) {
-	return f.nextJob(job.ForRetraining, job.Input{Name: f.freshName(head), Data: job.Data{Train: files.patterns}})
+func (f *follower) freshJob(head *chain.Link, files named, shift job.LabelShift) (*job.Job, error) {
+	return f.nextJob(job.ForRetraining, job.Input{Name: f.freshName(head), Data: job.Data{Train: files.patterns}, Shift: shift})
 }
 
 func (f *follower) nextJob(purpose job.Purpose, in job.Input) (*job.Job, error) {

@@ -175,7 +175,13 @@ func (m *Manager) admitFresh(ctx context.Context, f *follower, head *chain.Link,
 	if err != nil {
 		return nil, err
 	}
-	j, err := f.freshJob(head, files)
+	var shift job.LabelShift
+	if m.tables != nil {
+		if shift, err = m.tables.LabelShift(ctx, head.Checkpoint); err != nil {
+			return nil, err
+		}
+	}
+	j, err := f.freshJob(head, files, shift)
 	if err != nil {
 		return nil, err
 	}

@@ -21,6 +21,8 @@ type Tables interface {
 	Select(ctx context.Context, d job.Data, names []string) (patterns []string, snapshot []byte, err error)
 	// Periods returns what the gate has found about the job whose model is in a checkpoint.
 	Periods(ctx context.Context, checkpoint string) ([]chain.Finding, error)
+	// LabelShift returns the last lasting change of the label up to that model, or the zero value.
+	LabelShift(ctx context.Context, checkpoint string) (job.LabelShift, error)
 	// Review has the gate check periods of earlier days with that model, and returns a finding for each.
 	Review(ctx context.Context, models string, j *job.Job, periods [][]chain.File, checkpoint string) ([]chain.Finding, error)
 	// CompareCorrected is Referee.Compare for a retrained model that has learned a correction. That wins unless it is clearly worse.

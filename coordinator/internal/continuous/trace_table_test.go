@@ -169,6 +169,10 @@ func (w *tracedWorld) Select(_ context.Context, d job.Data, names []string) ([]s
 
 func (w *tracedWorld) Periods(context.Context, string) ([]chain.Finding, error) { return w.found, nil }
 
+func (w *tracedWorld) LabelShift(context.Context, string) (job.LabelShift, error) {
+	return job.LabelShift{}, nil
+}
+
 func (w *tracedWorld) Review(_ context.Context, _ string, _ *job.Job, periods [][]chain.File, _ string) (found []chain.Finding, err error) {
 	if w.unreadable {
 		return nil, checkpoint.ErrNone

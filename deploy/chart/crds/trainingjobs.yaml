@@ -823,6 +823,28 @@ spec:
                             type: array
                         type: object
                     type: object
+                  label_shift:
+                    description: A lasting change of the first task's mean label.
+                      A follower fills it in for its retrainings. Earlier positives
+                      are weighted, and earlier amounts are scaled, to the new mean.
+                    properties:
+                      after:
+                        description: The mean label of the newest periods.
+                        minimum: 0
+                        type: number
+                      before:
+                        description: The mean label before it.
+                        minimum: 0
+                        type: number
+                      column:
+                        description: The column with the time of a record.
+                        type: string
+                      time:
+                        description: The Unix time of the change.
+                        maximum: 1099511627776
+                        minimum: 0
+                        type: integer
+                    type: object
                   learned:
                     description: Checksums by which fathom recognizes the records
                       that a model has learned. fathom fills them in.

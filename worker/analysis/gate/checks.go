@@ -65,6 +65,21 @@ func (h *history) add(f report.FileStats) {
 	h.files = h.files[max(0, len(h.files)-window):]
 }
 
+// meanLabel is that of the first task in the periods from a time on, or 0 without any.
+func (h history) meanLabel(from int64) float64 {
+	var all sums
+	for _, f := range h.files {
+		mean := f.LabelRate
+		if len(f.Tasks) > 0 && f.Tasks[0].Numbers != nil {
+			mean = f.Tasks[0].Numbers.Mean
+		}
+		if f.Oldest >= from {
+			all.add(weight(f), mean)
+		}
+	}
+	return all.mean().Mean
+}
+
 // extremes returns the recent files with the lowest and the highest value, among those that have one.
 func (h history) extremes(value func(report.FileStats) (float64, bool)) (lowest, highest report.FileStats, ok bool) {
 	var lo, hi float64

@@ -84,8 +84,9 @@ type examination struct {
 	inventory dataset.Inventory
 	// matured is the reference for the labels of a job with a label delay. checkFiles brings it up to date.
 	matured []report.FileStats
-	// findings are for a follower.
+	// findings and shift are for a follower.
 	findings []Finding
+	shift    job.LabelShift
 	// fit is the AUC of a model from scratch on its first training file.
 	fit float64
 	// With an event log, the Job has the records of its newest events instead, which count as one file.
@@ -116,7 +117,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 		}
 	}
 	e.history = history{files: slices.Clone(before.Files), modelAUC: before.AUC, heldOut: before.HeldOut}
-	e.matured = before.Matured
+	e.matured, e.shift = before.Matured, before.Shift
 	own := cmp.Or(c.Artifact, c.Checkpoint)
 	if c.Job.Spec.Budget.Serves() { // the earlier model is a checkpoint, and only full models tell which values are new
 		own = c.Checkpoint
@@ -164,7 +165,10 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	e.verdict.Passed = len(e.verdict.Failures) == 0
 	all := slices.Concat(before.Files, e.verdict.Files)
 	r := &record{Format: recordFormat, Verdict: e.verdict, Files: all[max(0, len(all)-window):], AUC: e.history.modelAUC, HeldOut: e.history.heldOut}
-	r.Matured = e.matured
+	r.Matured, r.Shift = e.matured, e.shift
+	if r.Shift.Time > 0 { // the change may go on, or be over
+		r.Shift.After = r.reference(e.Job.Spec.Data.LabelDelay.Waits()).meanLabel(r.Shift.Time)
+	}
 	if c.Followed {
 		r.Periods = e.findings
 	}

@@ -141,3 +141,12 @@ func TestADayWithoutPositivesDropsNoCorrection(t *testing.T) {
 		t.Errorf("the outcome is %+v", c)
 	}
 }
+
+func TestALastingChangeOfTheLabelIsNotedWithItsTimeAndRates(t *testing.T) {
+	e := &examination{checks: checks{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}}
+	days := []*measured{day(hours(24, 48), rate(0.125)), day(hours(48, 72), rate(0.125)), day(hours(72, 96), rate(0.125))}
+	recent := history{files: e.judgeMatured(days, []report.FileStats{day(hours(0, 24), rate(0.25)).FileStats}, false)}
+	if want := (job.LabelShift{Time: days[0].Oldest, Before: 0.25}); e.shift != want || recent.meanLabel(want.Time) != 0.125 {
+		t.Errorf("the shift is %+v, to %v", e.shift, recent.meanLabel(want.Time))
+	}
+}

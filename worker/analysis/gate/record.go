@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"log/slog"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/artifact"
@@ -34,6 +35,8 @@ type record struct {
 	HeldOut byTask `json:"held_out,omitempty"`
 	// Columns are those that the files of the model and its ancestors have had, whether the job reads them or not.
 	Columns []string `json:"columns,omitempty"`
+	// Shift is the last lasting change of the label that the model or an ancestor has accepted.
+	Shift job.LabelShift `json:"label_shift,omitzero"`
 	// Periods are those of the model's own job.
 	Periods []Finding `json:"periods,omitempty"`
 }
@@ -103,6 +106,12 @@ func Findings(ctx context.Context, model string) (_ *report.Verdict, matured []r
 func Periods(ctx context.Context, model string) ([]Finding, error) {
 	r, err := load(ctx, model)
 	return cmp.Or(r, &record{}).Periods, err
+}
+
+// LabelShift returns the last lasting change of the label up to the model at a location, or the zero value.
+func LabelShift(ctx context.Context, model string) (job.LabelShift, error) {
+	r, err := load(ctx, model)
+	return cmp.Or(r, &record{}).Shift, err
 }
 
 // once returns the result that is stored under a name beside a model, and first computes and stores it if there is none. So another

@@ -1,6 +1,11 @@
 package gate
 
-import "github.com/fathom-train/fathom/coordinator/job"
+import (
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+)
 
 // A period passes, is damaged, or is only unusual. The reference has only periods that have passed, so a real change would be unusual
 // for ever. A fault of the data is usually repaired within days. So some unusual periods in a row pass if they resemble each other.
@@ -49,6 +54,9 @@ func (w *walk) extendRow(m *measured) (accepted []*measured) {
 		return nil
 	}
 	accepted, w.row = w.row, nil
+	if slices.ContainsFunc(m.failures, func(f report.GateFailure) bool { return f.Check == job.CheckLabelRate }) {
+		w.shift = job.LabelShift{Time: accepted[0].Oldest, Before: w.reference.meanLabel(0)}
+	}
 	why := accepted[0].failures[0].Reason
 	for _, p := range accepted {
 		p.accepted = why

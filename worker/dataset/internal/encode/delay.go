@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
+	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
 
@@ -28,6 +29,12 @@ func RecordTime(text []byte, dateOrder string) (seconds int64, ok bool) {
 }
 
 var recordTimeFormats = append(job.TimeFormats(), "")
+
+// timeOf is RecordTime for a cell.
+func (e *Encoder) timeOf(rec arrow.Record, f *schema.Field, row int) (seconds int64, ok bool) {
+	text := strings.TrimSpace(cells.Shown(rec.Column(1+f.Col), row))
+	return RecordTime(cells.UnsafeBytes(text), e.Schema.DateOrder)
+}
 
 // SetFile says which file the next records are from.
 func (e *Encoder) SetFile(name string) {
@@ -58,8 +65,7 @@ func (e *Encoder) findMaturity(rec arrow.Record) {
 		w.From = 0
 	}
 	for r := range int(rec.NumRows()) {
-		text := strings.TrimSpace(cells.Shown(rec.Column(1+f.Col), r))
-		switch at, ok := RecordTime(cells.UnsafeBytes(text), e.Schema.DateOrder); {
+		switch at, ok := e.timeOf(rec, f, r); {
 		case ok && at >= w.Until:
 			e.maturity = append(e.maturity, waiting)
 		case ok && at < w.From:

@@ -140,6 +140,7 @@ func (e *Encoder) Encode(r *cells.Records) ([]fault.Record, error) {
 		return nil, err
 	}
 	e.sight()
+	e.shiftLabels(r.Rec)
 	for _, other := range e.Also {
 		other.Labels, other.Bad, other.Faults = append(other.Labels[:0], e.Labels...), append(other.Bad[:0], e.Bad...), other.Faults[:0]
 	}

@@ -104,6 +104,9 @@ type Schema struct {
 	// Delayed reads the time by which only the records of Window are taken, or is nil.
 	Delayed *Field
 	Window  job.DelayWindow
+	// Shifted reads the time by which Shift applies, or is nil.
+	Shifted *Field
+	Shift   job.LabelShift
 	// Identity is set by Identify.
 	Identity Identity
 	// Rules is the version of the rules by which values are read (job.Data.Rules).
@@ -201,6 +204,10 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		s.Delayed = &Field{Name: delay.Column, Column: delay.Column, Col: read(delay.Column)}
 		s.Window = delay.Window
 	}
+	if shift := d.LabelShift; shift != nil && len(d.Train) > 0 {
+		s.Shifted = &Field{Name: shift.Column, Column: shift.Column, Col: read(shift.Column)}
+		s.Shift = *shift
+	}
 	for _, column := range d.Shown {
 		f := &Field{Name: column, Column: column, Col: -1}
 		if column != s.Label {
@@ -253,7 +260,7 @@ func (s *Schema) DropLabel() {
 	for i := range s.Dense {
 		s.Dense[i].Col--
 	}
-	for _, f := range slices.Concat([]*Field{s.Weight, s.Group, s.Order, s.Delayed, s.Identity.Group}, s.Identity.Others, s.Identity.Removed, s.Shown) {
+	for _, f := range slices.Concat([]*Field{s.Weight, s.Group, s.Order, s.Delayed, s.Shifted, s.Identity.Group}, s.Identity.Others, s.Identity.Removed, s.Shown) {
 		if f != nil {
 			f.Col--
 		}
