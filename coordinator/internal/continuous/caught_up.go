@@ -135,7 +135,7 @@ func (m *Manager) beginCatchingUp(ctx context.Context, begin *proto.FollowJob) e
 		}
 		// The new files were there at the start, so the coordinator may have taken them before it heard of the changed job.
 		e := jobs.Numbered(link.JobNumber)
-		if e == nil || e.ended() {
+		if !e.underWay() {
 			return nil, nil
 		}
 		link.JobNumber = 0

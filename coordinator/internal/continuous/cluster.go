@@ -76,7 +76,8 @@ type Job struct {
 	Runs func() []string
 }
 
-func (j *Job) ended() bool { return client.Ended(j.GetPhase()) }
+// underWay reports whether a job has yet to end. j may be nil.
+func (j *Job) underWay() bool { return j != nil && !client.Ended(j.GetPhase()) }
 
 // Admission is a job that can be submitted.
 type Admission struct {

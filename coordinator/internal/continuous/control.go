@@ -100,7 +100,7 @@ func (m *Manager) correctFollower(ctx context.Context, r *proto.FollowRequest) (
 		}
 		// A job that began with what is corrected would come to nothing.
 		if was := f.chain.Active(); was != nil && f.chain.Apply(changed).Active() == nil {
-			if e := jobs.Numbered(was.JobNumber); e != nil && !e.ended() {
+			if e := jobs.Numbered(was.JobNumber); e.underWay() {
 				w = jobs.Cancel(e.Number).and(w)
 			}
 		}
@@ -164,7 +164,7 @@ const linksTold, filesTold = 100, 100
 
 // tell is the follower for people.
 func (f *follower) tell() *proto.Follower {
-	told := &proto.Follower{Models: f.record.Models, Trouble: f.trouble, CaughtUp: f.caughtUp(), History: f.history.Days}
+	told := &proto.Follower{Models: f.record.Models, Trouble: string(f.trouble), CaughtUp: f.caughtUp(), History: f.history.Days}
 	if f.aside != nil {
 		told.Trouble = f.aside.Error()
 		return told

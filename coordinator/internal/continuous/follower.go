@@ -74,7 +74,7 @@ type follower struct {
 	published uint64 // the number of the model that the pointer names
 
 	// trouble is what the last round of tendFollower has ended with.
-	trouble string
+	trouble trouble
 
 	// What each step remembers. None of it is stored: a new leader begins without it, and at most repeats some work.
 	judgement  judgement
@@ -84,14 +84,17 @@ type follower struct {
 	decided    decided
 	comparison comparison
 	backlog    backlog
-	served     servedFiles
-	retraining retraining
 	intake     intake
-	repairs    repairs
 	oldModels  oldModels
-	spares     spareCheckpoints
-	oldLinks   oldLinks
 	catchingUp catchingUp
+
+	// Only Run uses the rest. These are the numbers of the heads for which the steps of maintenance were last done.
+	merged, spared, folded uint64
+	mergeTrouble           trouble
+	// repaired is when the published models were last checked.
+	repaired time.Time
+	// notDue is one more than the version at which no retraining was due, and 0 before the first check.
+	notDue int
 }
 
 // keepDefault is how many models stay.
@@ -151,6 +154,7 @@ func (f *follower) decode(value []byte) error {
 		return err
 	}
 	f.arrivals.settling.Time = settlingTime
+	f.integrity.Elsewhere = VerifyElsewhere
 	f.oldModels.inUse = map[uint64]uint64{}
 	f.intake.lastFailure = time.Now()
 	return f.readJob()
@@ -165,6 +169,21 @@ func (f *follower) updates(l *chain.Link) *job.Updates {
 }
 
 func (f *follower) jobName(l *chain.Link) string { return f.job.Metadata.Name + "-" + l.Name() }
+
+// chainOf returns the follower's chain as it is now.
+func (m *Manager) chainOf(f *follower) chain.Chain {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return f.chain
+}
+
+// publishedSince returns the head if it is published, and is not the one that some step has been done for. Otherwise it is nil.
+func (f *follower) publishedSince(all chain.Chain, done uint64) *chain.Link {
+	if head := all.Head(); head != nil && head.Number == f.published && head.Number != done {
+		return head
+	}
+	return nil
+}
 
 // setLinks is the write that changes links of the chain.
 func (m *Manager) setLinks(f *follower, changed []chain.Link) *Write {

@@ -21,7 +21,7 @@ type Gate interface {
 }
 
 // judgement is the gate's answer about one job. It is stored with the link that follows from it; a leader that dies
-// before then is followed by one that asks again.
+// before then is followed by one that asks again. Only Run uses it.
 type judgement struct {
 	job       uint64
 	rejection *Rejection
@@ -35,90 +35,96 @@ type judgement struct {
 
 // judge asks the gate about the job of the link under way, once that is done.
 func (m *Manager) judge(ctx context.Context, f *follower) error {
-	var link *chain.Link
-	var s *proto.JobStatus
-	var location string
+	var j Judged
 	var accepted bool
 	err := m.commit(ctx, func(jobs Jobs) (_ *Write, err error) {
-		if link = f.chain.Active(); link != nil && !link.Orphan() && f.judgement.job != link.JobNumber {
-			if e := jobs.Numbered(link.JobNumber); e != nil && e.GetPhase() == proto.Phase_PHASE_DONE && e.Checkpoint != "" {
-				location = e.Checkpoint
-				accepted = f.chain.Accepted() && f.chain.Head().Fresh != nil && !link.Dropped
-				s, err = jobs.Status(e.Number)
-			} else {
-				err = observe(m.reporter, jobs, e)
-			}
+		link := f.chain.Active()
+		if link == nil || link.Orphan() || f.judgement.job == link.JobNumber {
+			return nil, nil
 		}
+		e := jobs.Numbered(link.JobNumber)
+		if e == nil || e.GetPhase() != proto.Phase_PHASE_DONE || e.Checkpoint == "" {
+			return nil, observe(m.reporter, jobs, e)
+		}
+		j = Judged{Link: *link, Checkpoint: e.Checkpoint}
+		accepted = f.chain.Accepted() && f.chain.Head().Fresh != nil && !link.Dropped
+		j.Status, err = jobs.Status(e.Number)
 		return nil, err
 	})
-	if err != nil || s == nil {
+	if err != nil || j.Status == nil {
 		return err
 	}
-	location, damage := m.secure(ctx, f, link, location)
-	if damage != nil && !checkpoint.Lost(damage) {
-		return damage
-	}
-	rejection, err := rejectUnfit(link, s)
-	if err != nil {
+	verdict := judgement{job: j.Link.JobNumber}
+	if j.Checkpoint, err = m.secure(ctx, f, &j.Link, j.Checkpoint); checkpoint.Lost(err) {
+		verdict.damage = err
+	} else if err != nil {
+		return err
+	} else if err := m.askGate(ctx, f, &j, &verdict, accepted); err != nil {
 		return err
 	}
-	if m.gate != nil && f.job.Gated() && damage == nil && rejection == nil {
-		ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
-		defer cancel()
-		s.Publication = &proto.Publication{Models: f.record.Models}
-		rejection, err = m.gate.Judge(ctx, s, location) // released files, too: they are the next reference
-		if err != nil || rejection != nil {
-			damage = m.lostOrigin(ctx, f, s)
-		}
-		if err != nil && damage == nil {
-			return err
-		}
-		// Whoever has accepted a weaker model knows that it is weaker.
-		if link.Overruled() || accepted && rejection != nil && len(rejection.Files)+len(rejection.Matured) == 0 {
-			rejection = nil
-		} else if rejection, err = m.rejectChanged(ctx, f, link, rejection); err != nil {
+	f.judgement = verdict
+	return nil
+}
+
+// askGate completes the verdict about a job whose checkpoint is sound, and enters the job into the history. accepted says that
+// somebody wants its model although it is the weaker one.
+func (m *Manager) askGate(ctx context.Context, f *follower, j *Judged, verdict *judgement, accepted bool) (err error) {
+	if verdict.rejection, err = rejectUnfit(&j.Link, j.Status); err != nil {
+		return err
+	}
+	var r *Rejection
+	gated := m.gate != nil && f.job.Gated() && verdict.rejection == nil
+	if gated { // released files, too: they are the next reference
+		j.Status.Publication = &proto.Publication{Models: f.record.Models}
+		r, err = m.gate.Judge(ctx, j.Status, j.Checkpoint)
+	}
+	if err != nil || r != nil {
+		verdict.damage = m.lostOrigin(ctx, f, j.Status)
+	}
+	if verdict.damage != nil {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	excused := !gated || j.Link.Overruled() || accepted && r != nil && len(r.Files)+len(r.Matured) == 0
+	if j.Present = f.arrivals.all; !excused || j.Present == nil {
+		if j.Present, err = m.Surroundings.Arrivals(ctx, f.job.Spec.Data); err != nil {
 			return err
 		}
 	}
-	var found []chain.Finding
-	if link.Table && m.tables != nil && f.job.Gated() && damage == nil {
-		if found, err = m.tables.Periods(ctx, location); err != nil {
+	if !excused {
+		verdict.rejection = rejectChanged(j, r)
+	}
+	if j.Link.Table && m.tables != nil {
+		if verdict.found, err = m.tables.Periods(ctx, j.Checkpoint); err != nil {
 			return err
 		}
 	}
-	var age int64
-	if f.updates(link) != nil {
-		trained, err := job.FromJSON(s.GetSpec())
+	if f.updates(&j.Link) != nil {
+		trained, err := job.FromJSON(j.Status.GetSpec())
 		if err != nil {
 			return err
 		}
-		age = cmp.Or(trained.Calendar(), &job.Calendar{}).Age
+		verdict.age = cmp.Or(trained.Calendar(), &job.Calendar{}).Age
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	f.judgement = judgement{link.JobNumber, rejection, damage, age, found}
-	return nil
+	return m.enterJob(ctx, f, j)
 }
 
 // rejectChanged replaces a verdict that is about other bytes than the model was trained on. A file that has changed
 // is then taken again like any other that changes while it is aside.
-func (m *Manager) rejectChanged(ctx context.Context, f *follower, link *chain.Link, r *Rejection) (*Rejection, error) {
-	now, err := m.Surroundings.Arrivals(ctx, f.job.Spec.Data)
-	if err != nil {
-		return nil, err
-	}
+func rejectChanged(j *Judged, r *Rejection) *Rejection {
 	present := map[string]chain.File{}
-	for _, is := range now {
+	for _, is := range j.Present {
 		present[is.Name] = is
 	}
 	reasons := map[string]string{}
-	for _, was := range link.Files {
+	for _, was := range j.Link.Files {
 		if is, there := present[was.Name]; there && !chain.Same(is, was) {
 			reasons[was.Name] = "it changed while it was trained on"
 		}
 	}
 	if len(reasons) > 0 {
-		return &Rejection{Files: reasons}, nil
+		return &Rejection{Files: reasons}
 	}
 	for i := 0; r != nil && i < len(r.Matured); i++ { // they are checked again once they differ from what they are now
 		held := &r.Matured[i]
@@ -126,5 +132,5 @@ func (m *Manager) rejectChanged(ctx context.Context, f *follower, link *chain.Li
 			held.Size, held.Version = is.Size, is.Version
 		}
 	}
-	return r, nil
+	return r
 }

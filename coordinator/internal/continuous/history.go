@@ -80,87 +80,65 @@ const daysTold = 100
 type historyKept struct {
 	History
 	// of is the state of the follower that the History is of.
-	of *historyState
+	of historyState
 	// trouble is why the last attempt has failed, and notBefore when the next one is due.
-	trouble   string
+	trouble   trouble
 	notBefore time.Time
 }
 
 // historyState changes whenever the history may.
 type historyState struct {
-	version           int
-	listed            bool
-	published, judged uint64
+	version   int
+	listed    bool
+	published uint64
 }
 
-// keepHistory brings the history up to date. It stops the round only if the gate's measurements would be lost to an outage.
+// keepHistory brings the history up to date. Training goes on without it.
 func (m *Manager) keepHistory(ctx context.Context, f *follower) error {
 	m.mu.Lock()
-	state := historyState{f.version, f.listed, f.published, f.judgement.job}
-	active := f.chain.Active()
+	state := historyState{f.version + 1, f.listed, f.published}
 	m.mu.Unlock()
-	if m.historian == nil || f.history.of != nil && *f.history.of == state {
+	if f.history.of == state || time.Now().Before(f.history.notBefore) {
 		return nil
 	}
-	judged := active != nil && !active.Orphan() && active.JobNumber == state.judged && f.judgement.damage == nil
-	if !judged && time.Now().Before(f.history.notBefore) {
-		return nil
-	}
-	if !judged {
-		active = nil
-	}
-	h, err := m.storeHistory(ctx, f, active)
-	if judged && bucket.Passing(err, false) {
-		return fmt.Errorf("store the history beside the models: %w", err)
-	}
+	h, err := m.storeHistory(ctx, f, nil)
 	if err != nil {
-		if err.Error() != f.history.trouble && ctx.Err() == nil {
-			m.Log.Warn("the history beside the models is not up to date; training goes on", "error", err)
-		}
-		f.history.trouble = err.Error()
 		f.history.notBefore = time.Now().Add(TroublePause)
 		return nil
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	f.history = historyKept{History: h, of: &state}
+	f.history = historyKept{History: h, of: state}
 	return nil
 }
 
-// storeHistory writes the history, with the job of a link that may be nil.
-func (m *Manager) storeHistory(ctx context.Context, f *follower, judged *chain.Link) (History, error) {
-	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
-	defer cancel()
-	list, err := m.ownList(ctx, f)
-	if list == nil { // nothing has been trained, or the volume is not mounted
-		return History{}, err
+// enterJob adds the gate's measurements to the history. It fails only if they would be lost to an outage.
+func (m *Manager) enterJob(ctx context.Context, f *follower, j *Judged) error {
+	if _, err := m.storeHistory(ctx, f, j); bucket.Passing(err, false) {
+		return fmt.Errorf("store the history beside the models: %w", err)
 	}
-	order := HistoryOrder{Models: f.record.Models, Links: list.Links, Store: true, Days: daysTold}
-	if judged != nil {
-		order.Links = order.Links.Apply([]chain.Link{*judged})
-		if order.Judged, err = m.judgedJob(ctx, f, *judged); err != nil {
-			return History{}, err
-		}
-	}
-	return m.historian.History(ctx, order)
+	return nil
 }
 
-// judgedJob returns nil if the link's job has been deleted meanwhile.
-func (m *Manager) judgedJob(ctx context.Context, f *follower, link chain.Link) (j *Judged, err error) {
-	present := f.arrivals.all
-	if present == nil { // this leader has not looked yet
-		if present, err = m.Surroundings.Arrivals(ctx, f.job.Spec.Data); err != nil {
-			return nil, err
-		}
+// storeHistory writes the history, with a job that may be nil, and logs a failure.
+func (m *Manager) storeHistory(ctx context.Context, f *follower, j *Judged) (h History, err error) {
+	if m.historian == nil {
+		return h, nil
 	}
-	err = m.commit(ctx, func(jobs Jobs) (_ *Write, err error) {
-		if e := jobs.Numbered(link.JobNumber); e != nil {
-			j = &Judged{Link: link, Checkpoint: e.Checkpoint, Present: present}
-			j.Status, err = jobs.Status(e.Number)
+	bounded, cancel := context.WithTimeout(ctx, arrivalsTimeout)
+	defer cancel()
+	list, err := m.ownList(bounded, f)
+	if list != nil { // else nothing has been trained, or the volume is not mounted
+		order := HistoryOrder{Models: f.record.Models, Links: list.Links, Store: true, Judged: j, Days: daysTold}
+		if j != nil {
+			order.Links = order.Links.Apply([]chain.Link{j.Link})
 		}
-		return nil, err
-	})
-	return j, err
+		h, err = m.historian.History(bounded, order)
+	}
+	if f.history.trouble.isNew(err) && ctx.Err() == nil {
+		m.Log.Warn("the history beside the models is not up to date", "error", err)
+	}
+	return h, err
 }
 
 // retellHistory gives the answer to a correction the outcomes that follow from it. Run stores them a moment later.

@@ -10,13 +10,10 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
-	"github.com/fathom-train/fathom/proto"
 )
 
-// fakeHistorian notes its orders. It is also the cluster, which has one job.
+// fakeHistorian notes its orders.
 type fakeHistorian struct {
-	Cluster
-	Jobs
 	orders []HistoryOrder
 	err    error
 }
@@ -26,27 +23,17 @@ func (h *fakeHistorian) History(_ context.Context, order HistoryOrder) (History,
 	return History{Days: []byte("[]"), Newest: 1, Gauges: map[string]float64{GaugeAUC: 0.8}}, h.err
 }
 
-func (h *fakeHistorian) Commit(_ context.Context, decide func(Jobs) (*Write, error)) error {
-	_, err := decide(h)
-	return err
-}
-
-func (*fakeHistorian) Numbered(number uint64) *Job { return &Job{Number: number, Checkpoint: "/final"} }
-
-func (*fakeHistorian) Status(uint64) (*proto.JobStatus, error) { return new(proto.JobStatus), nil }
-
 // judgedFollower has one model, and a second job with its verdict.
 func judgedFollower(t *testing.T) (*Manager, *fakeHistorian) {
 	t.Helper()
-	f := &follower{record: record{Models: t.TempDir()}, judgement: judgement{job: 7}}
+	f := &follower{record: record{Models: t.TempDir()}}
 	f.chain = chain.Chain{{Number: 1, State: chain.Trained, Hash: "ab"}, {Number: 2, State: chain.Training, Job: "m-000002", JobNumber: 7}}
-	f.arrivals.all = []chain.File{}
 	list := fileList{Format: listFormat, Job: "m", Links: f.chain}
 	if err := os.WriteFile(filepath.Join(f.record.Models, ListName), encode(list), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	h := new(fakeHistorian)
-	return &Manager{Config: Config{Cluster: h, Log: slog.New(slog.DiscardHandler)}, optional: optional{historian: h}, follower: f}, h
+	return &Manager{Config: Config{Log: slog.New(slog.DiscardHandler)}, optional: optional{historian: h}, follower: f}, h
 }
 
 func TestOnlyAnOutageOfTheHistoryHoldsAVerdictUp(t *testing.T) {
@@ -56,11 +43,11 @@ func TestOnlyAnOutageOfTheHistoryHoldsAVerdictUp(t *testing.T) {
 		waits bool
 	}{{syscall.EIO, true}, {errors.New("it has a later format"), false}, {nil, false}} {
 		h.err = c.err
-		if err := m.keepHistory(t.Context(), m.follower); (err != nil) != c.waits {
+		if err := m.enterJob(t.Context(), m.follower, &Judged{Link: m.follower.chain[1], Checkpoint: "/final"}); (err != nil) != c.waits {
 			t.Errorf("after %v the round ends with %v", c.err, err)
 		}
 	}
-	if err := m.keepHistory(t.Context(), m.follower); err != nil || len(h.orders) != 3 || h.orders[2].Judged.Checkpoint != "/final" {
+	if err := m.keepHistory(t.Context(), m.follower); err != nil || len(h.orders) != 4 || h.orders[2].Judged.Checkpoint != "/final" {
 		t.Errorf("the orders are %+v: %v", h.orders, err)
 	}
 	if gauges := m.Gauges(); gauges[GaugeAUC] != 0.8 || gauges[GaugeRefused] != 0 {

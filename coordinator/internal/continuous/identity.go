@@ -42,7 +42,7 @@ func IdentityOf(ctx context.Context) string {
 
 // begin tells the store of a job that trains. One that continues from a checkpoint has begun earlier.
 func (p *Publication) begin(ctx context.Context, e *Job) error {
-	if p.ledger == nil || e == nil || e.Data == "" || e.Number == p.begun || e.ended() || e.GetRestoredFrom() != "" {
+	if p.ledger == nil || !e.underWay() || e.Data == "" || e.Number == p.begun || e.GetRestoredFrom() != "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
@@ -51,8 +51,5 @@ func (p *Publication) begin(ctx context.Context, e *Job) error {
 		return err
 	}
 	p.begun = e.Number
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.trouble = ""
 	return nil
 }

@@ -47,7 +47,7 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	all, before := f.chain, f.version
 	changed := f.plan().Take()
 	head := all.Head()
-	if f.waitsForInterval(changed) || head != nil && f.retraining.notDue != before+1 || f.comparison.doneAt != before+1 {
+	if f.waitsForInterval(changed) || head != nil && f.notDue != before+1 || f.comparison.doneAt != before+1 {
 		changed = nil // until the next look
 	}
 	f.arrivals.unhandled = changed != nil

@@ -9,12 +9,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/store"
 )
 
-// oldLinks is what foldOldLinks remembers. Only Run uses it.
-type oldLinks struct {
-	// doneFor is the number of the head for which nothing is left to fold.
-	doneFor uint64
-}
-
 // wholeLive replaces linksTold where kept models reach back days, so that a rollback to one of them fits into one write.
 const wholeLive = 40
 
@@ -33,27 +27,23 @@ func (f *follower) wholeLinks(head *chain.Link) int {
 func (m *Manager) foldOldLinks(ctx context.Context, f *follower) (err error) {
 	for more := true; more && err == nil; {
 		err = m.commit(ctx, func(jobs Jobs) (*Write, error) {
-			head := f.chain.Head()
+			head := f.publishedSince(f.chain, f.folded)
 			more = false
-			if f != m.follower || head == nil || head.Number != f.published || head.Number == f.oldLinks.doneFor {
+			if f != m.follower || head == nil {
 				return nil, nil
 			}
 			changed, removed := f.chain.Fold(f.arrivals.all, f.record.Keep, f.wholeLinks(head))
 			if len(changed)+len(removed) == 0 {
-				f.oldLinks.doneFor = head.Number
+				f.folded = head.Number
 				return m.deleteUnusedParts(f), nil
 			}
 			more = true
-			w := m.changeLinks(f, changed, removed)
 			names := map[string]bool{}
 			for _, link := range removed {
 				names[link.Job] = true
 				names[f.freshName(&link)] = true
 			}
-			if forget := jobs.Forget(names); forget != nil {
-				w = w.and(forget)
-			}
-			return w, nil
+			return m.changeLinks(f, changed, removed).and(jobs.Forget(names)), nil
 		})
 	}
 	return err

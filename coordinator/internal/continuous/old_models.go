@@ -24,17 +24,16 @@ type oldModels struct {
 // deleteModelsAndLeftovers deletes the models that are too many, and the checkpoints of jobs that came to no model.
 func (m *Manager) deleteModelsAndLeftovers(ctx context.Context, f *follower) error {
 	var head *chain.Link
-	var old []chain.Link
-	var left []leftover
+	var old, left []leftover
 	err := m.commit(ctx, func(jobs Jobs) (*Write, error) {
 		head = f.chain.Head()
 		if f.oldModels.done || !f.listed || head != nil && head.Number != f.published {
 			return nil, nil // the list and the pointer move first
 		}
-		if head != nil { // else the pointer names one of them
-			old = slices.DeleteFunc(f.chain.Unkept(f.record.Keep), func(link chain.Link) bool {
-				return f.oldModels.inUse[link.Number] == head.Number || link.Checkpoint == jobs.ChainedTo() || needed(jobs, link.Name(), link.Checkpoint)
-			})
+		for _, link := range f.chain.Unkept(f.record.Keep) { // without a head, the pointer names one of them
+			if head != nil && f.oldModels.inUse[link.Number] != head.Number && link.Checkpoint != jobs.ChainedTo() && !needed(jobs, link.Name(), link.Checkpoint) {
+				old = append(old, leftover{link, runsOf(jobs, link.JobNumber)})
+			}
 		}
 		var rest bool
 		left, rest = f.leftovers(jobs)
@@ -44,11 +43,11 @@ func (m *Manager) deleteModelsAndLeftovers(ctx context.Context, f *follower) err
 	if err != nil {
 		return err
 	}
-	for _, link := range old {
-		if err := m.removeModel(ctx, f, link); errors.Is(err, ErrModelInUse) {
-			f.oldModels.inUse[link.Number] = head.Number
+	for _, s := range old {
+		if err := m.removeModel(ctx, f, s.link, s.runs); errors.Is(err, ErrModelInUse) {
+			f.oldModels.inUse[s.link.Number] = head.Number
 		} else if err != nil {
-			return fmt.Errorf("delete model %s: %w", link.Name(), err)
+			return fmt.Errorf("delete model %s: %w", s.link.Name(), err)
 		}
 	}
 	for _, s := range left {
@@ -74,46 +73,41 @@ func needed(jobs Jobs, name, location string) bool {
 }
 
 // removeModel deletes a model with its checkpoints, and notes it.
-func (m *Manager) removeModel(ctx context.Context, f *follower, link chain.Link) error {
+func (m *Manager) removeModel(ctx context.Context, f *follower, link chain.Link, runs []string) error {
 	folder, step := checkpoint.Split(link.Checkpoint, 2)
 	run, _, _ := strings.Cut(step, "/")
 	if err := m.Surroundings.Remove(ctx, f.record.Models, link.Name()); err != nil {
 		return err
 	}
-	runs := []string{run}
-	if err := m.commit(ctx, func(jobs Jobs) (*Write, error) {
-		if e := jobs.Numbered(link.JobNumber); e != nil {
-			runs = append(runs, e.Runs()...)
-		}
-		return nil, nil
-	}); err != nil {
-		return err
-	}
-	if err := f.removeRuns(ctx, folder, link.Job, runs); err != nil {
+	if err := f.removeRuns(ctx, folder, link.Job, append(runs, run)); err != nil {
 		return err
 	}
 	m.Log.Info("an old model is deleted", "name", link.Name())
 	return m.amend(ctx, f, link.Number, func(l *chain.Link) { l.Checkpoint = "" })
 }
 
-// leftover is what a job without a model has left: the folders of its runs.
+// leftover is what the job of a link has left: the folders of its runs.
 type leftover struct {
 	link chain.Link
 	runs []string
 }
 
+func runsOf(jobs Jobs, number uint64) []string {
+	if e := jobs.Numbered(number); e != nil {
+		return slices.Clone(e.Runs())
+	}
+	return nil
+}
+
 // leftovers finds what may be deleted; rest: there will be more when a cancelled job has ended.
 func (f *follower) leftovers(jobs Jobs) (all []leftover, rest bool) {
 	for _, link := range f.chain.Scrap() {
-		s := leftover{link: link}
-		if e := jobs.Numbered(link.JobNumber); e != nil {
-			if !e.ended() || slices.ContainsFunc(e.Runs(), jobs.Needs) {
-				rest = true
-				continue
-			}
-			s.runs = e.Runs()
+		runs := runsOf(jobs, link.JobNumber)
+		if jobs.Numbered(link.JobNumber).underWay() || slices.ContainsFunc(runs, jobs.Needs) {
+			rest = true
+		} else {
+			all = append(all, leftover{link, runs})
 		}
-		all = append(all, s)
 	}
 	return all, rest
 }

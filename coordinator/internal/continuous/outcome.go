@@ -30,7 +30,7 @@ func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 		return nil
 	}
 	e := jobs.Numbered(link.JobNumber)
-	if e != nil && !e.ended() {
+	if e.underWay() {
 		if e.GetPhase() == proto.Phase_PHASE_PENDING {
 			f.backlog.queued = link.Files
 		}

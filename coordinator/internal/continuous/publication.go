@@ -12,7 +12,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -62,7 +61,7 @@ type Publication struct {
 	over bool
 
 	mu      sync.Mutex
-	trouble string // why the last attempt failed
+	trouble trouble
 	// heldBack is why the gate has stopped the model of the job with the number held. The Publisher keeps its verdict,
 	// and is asked again by the next leader, which may have been started to overrule it.
 	heldBack []string
@@ -157,20 +156,12 @@ func (p *Publication) Run(ctx context.Context) {
 			return // the leadership ends
 		}
 		p.Outage.Store(bucket.Passing(err, false))
-		pause := tick
-		if err != nil {
-			pause = TroublePause
-			p.mu.Lock()
-			if err.Error() != p.trouble {
-				p.Log.Error("the model cannot be published", "job", p.Job, "error", err)
-			}
-			p.trouble = err.Error()
-			p.mu.Unlock()
+		p.mu.Lock()
+		if p.trouble.isNew(err) {
+			p.Log.Error("the model cannot be published", "job", p.Job, "error", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		p.mu.Unlock()
+		pauseAfter(ctx, err)
 	}
 }
 
@@ -233,9 +224,6 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 		}
 		w := jobs.Published(e.Number, published)
 		return w.and(&Write{Apply: func() {
-			p.mu.Lock()
-			defer p.mu.Unlock()
-			p.trouble = ""
 			p.Log.Info("the model is published", "job", p.Job, "hash", s.GetModelHash(), "at", model)
 		}}), nil
 	})
@@ -268,7 +256,7 @@ func (p *Publication) due(ctx context.Context) (e *Job, s *proto.JobStatus, err 
 		if e = p.job(jobs); e != nil && e.GetPhase() == proto.Phase_PHASE_DONE && e.GetPublication().GetModels() != p.Models && p.held != e.Number {
 			s, err = jobs.Status(e.Number)
 		} else {
-			p.over = p.Number > 0 && (e == nil || e.ended() || e.GetPhase() == proto.Phase_PHASE_PENDING)
+			p.over = p.Number > 0 && (!e.underWay() || e.GetPhase() == proto.Phase_PHASE_PENDING)
 			err = observe(p.reporter, jobs, e)
 		}
 		return nil, err
@@ -283,7 +271,7 @@ func (p *Publication) Of(number uint64, s *proto.JobStatus) *proto.Publication {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	told := &proto.Publication{Models: p.Models, Error: p.trouble, Term: p.Term, Outage: p.Outage.Load()}
+	told := &proto.Publication{Models: p.Models, Error: string(p.trouble), Term: p.Term, Outage: p.Outage.Load()}
 	if p.held == number {
 		told.HeldBack = p.heldBack
 	}

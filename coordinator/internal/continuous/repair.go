@@ -16,36 +16,26 @@ type Repairs interface {
 // repairPause is between two checks of the published models.
 const repairPause = 30 * time.Second
 
-// repairs is what repair remembers. Only Run uses it.
-type repairs struct {
-	// last is when the published models were last checked.
-	last time.Time
-}
-
 // repair keeps the published models loadable, also while no file arrives.
 func (m *Manager) repair(ctx context.Context, f *follower) error {
-	if m.repairer == nil || time.Since(f.repairs.last) < repairPause {
+	if m.repairer == nil || time.Since(f.repaired) < repairPause {
 		return nil
 	}
-	m.mu.Lock()
 	kept := map[string]string{}
-	for _, link := range f.chain {
+	for _, link := range m.chainOf(f) {
 		if link.State == chain.Trained && link.Checkpoint != "" && link.Number <= f.published {
 			kept[link.Name()] = link.Checkpoint
 		}
 	}
-	m.mu.Unlock()
 	if len(kept) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
-	defer cancel()
 	repaired, err := m.repairer.Repair(ctx, f.record.Models, kept)
 	for _, what := range repaired {
 		m.Log.Warn(what)
 	}
 	if err == nil {
-		f.repairs.last = time.Now()
+		f.repaired = time.Now()
 	}
 	return err
 }

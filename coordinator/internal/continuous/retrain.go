@@ -22,12 +22,6 @@ import (
 // freshAttempts is how often a retraining is tried that fails for other reasons than its input.
 const freshAttempts = 3
 
-// retraining is what retrain remembers. Only Run uses it.
-type retraining struct {
-	// notDue is one more than the version of the follower at which none was due, and 0 before the first check.
-	notDue int
-}
-
 // retrain begins, takes in or cancels a training from scratch. It reports whether new files have to wait.
 func (m *Manager) retrain(ctx context.Context, f *follower) (wait bool, err error) {
 	var all chain.Chain
@@ -44,11 +38,11 @@ func (m *Manager) retrain(ctx context.Context, f *follower) (wait bool, err erro
 		return w, nil
 	})
 	head := all.Head()
-	if err != nil || wait || head == nil || f.retraining.notDue == version+1 {
+	if err != nil || wait || head == nil || f.notDue == version+1 {
 		return wait, err
 	}
 	if !f.due(all) {
-		f.retraining.notDue = version + 1
+		f.notDue = version + 1
 		return false, nil
 	}
 	// A file that still grows may replace a learned one. After a start, that goes for all files.
@@ -109,9 +103,9 @@ func (m *Manager) tendFresh(f *follower, jobs Jobs) (_ *Write, busy bool) {
 	switch e := jobs.Numbered(fresh.JobNumber); {
 	case e == nil:
 		fresh = failedOnce(fresh, "its job is gone")
-	case !e.ended() && (head == nil || head.Number != link.Number || f.retrainShare(head) == 0):
+	case e.underWay() && (head == nil || head.Number != link.Number || f.retrainShare(head) == 0):
 		return jobs.Cancel(e.Number), true
-	case !e.ended():
+	case e.underWay():
 		return nil, true
 	case e.GetPhase() == proto.Phase_PHASE_CANCELLED:
 		fresh.Why = "its job was cancelled"
@@ -201,10 +195,8 @@ func (m *Manager) contest(ctx context.Context, f *follower, all chain.Chain, upd
 	if m.referee == nil || head == nil || head.Fresh == nil || head.Fresh.Checkpoint == "" || f.retrainShare(head) == 0 || update.Spec.From.Model != head.Checkpoint {
 		return "", nil
 	}
-	ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
-	defer cancel()
 	fresh := *head.Fresh
-	if damage := m.check(ctx, f, fresh.Checkpoint); checkpoint.Lost(damage) {
+	if damage := f.integrity.Verify(ctx, fresh.Checkpoint); checkpoint.Lost(damage) {
 		err := m.amend(ctx, f, head.Number, func(l *chain.Link) { l.Fresh = new(failedOnce(fresh, damage.Error())) })
 		return "", cmp.Or(err, fmt.Errorf("the retrained model is lost: %w", damage))
 	} else if damage != nil {

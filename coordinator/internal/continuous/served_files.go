@@ -27,14 +27,6 @@ type MergeOrder struct {
 	Present          []FollowedFile
 }
 
-// servedFiles is what mergeServedFiles remembers. Only Run uses it.
-type servedFiles struct {
-	// doneFor is the number of the head for which they were last merged.
-	doneFor uint64
-	// trouble is why the last merge has failed.
-	trouble string
-}
-
 // tag tells the files that this follower has merged from those of another one, whose models have other numbers.
 func (f *follower) tag() string {
 	store, _, _ := strings.Cut(f.record.Models, "?")
@@ -71,20 +63,15 @@ const mergeRounds = 3
 
 // mergeServedFiles lets the files of servers be merged, once for each published model and while no job reads any.
 func (m *Manager) mergeServedFiles(ctx context.Context, f *follower) error {
-	m.mu.Lock()
-	all, published := f.chain, f.published
-	m.mu.Unlock()
-	head := all.Head()
-	if m.merger == nil || f.job.Spec.Data.Events == nil || head == nil || head.Number != published || head.Number == f.served.doneFor || all.Active() != nil {
+	all := m.chainOf(f)
+	head := f.publishedSince(all, f.merged)
+	if m.merger == nil || f.job.Spec.Data.Events == nil || head == nil || all.Active() != nil {
 		return nil
 	}
-	f.served.doneFor = head.Number
-	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
-	defer cancel()
+	f.merged = head.Number
 	for range mergeRounds {
-		changed, failed := m.merger.Merge(m.asOwner(ctx, f), MergeOrder{f.job.Spec.Data, f.record.Models, f.tag(), all.Merges(f.arrivals.all, f.record.Keep), f.arrivals.all})
-		if failed != nil && failed.Error() != f.served.trouble && ctx.Err() == nil {
-			f.served.trouble = failed.Error()
+		changed, failed := m.merger.Merge(ctx, MergeOrder{f.job.Spec.Data, f.record.Models, f.tag(), all.Merges(f.arrivals.all, f.record.Keep), f.arrivals.all})
+		if f.mergeTrouble.isNew(failed) && ctx.Err() == nil {
 			m.Log.Warn("the servers' files cannot be merged, or cleared of removed users; training goes on", "error", failed)
 		}
 		if !changed {

@@ -10,12 +10,6 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// spareCheckpoints is what deleteSpareCheckpoints remembers. Only Run uses it.
-type spareCheckpoints struct {
-	// doneFor is the number of the head for which nothing is left to delete.
-	doneFor uint64
-}
-
 // deleteSpareCheckpoints deletes, once for each published model, what neither a rollback nor the next update needs: the other
 // checkpoints of the kept models' jobs, retrained models that have had their turn, and the records of old jobs.
 func (m *Manager) deleteSpareCheckpoints(ctx context.Context, f *follower) error {
@@ -23,7 +17,7 @@ func (m *Manager) deleteSpareCheckpoints(ctx context.Context, f *follower) error
 	var spare []string
 	var spent []leftover
 	err := m.commit(ctx, func(jobs Jobs) (*Write, error) {
-		if head = f.chain.Head(); head == nil || head.Number != f.published || head.Number == f.spares.doneFor || !f.listed {
+		if head = f.publishedSince(f.chain, f.spared); head == nil || !f.listed {
 			head = nil
 			return nil, nil
 		}
@@ -47,7 +41,7 @@ func (m *Manager) deleteSpareCheckpoints(ctx context.Context, f *follower) error
 			return err
 		}
 	}
-	f.spares.doneFor = head.Number
+	f.spared = head.Number
 	return nil
 }
 
@@ -83,11 +77,7 @@ func (f *follower) spentRetrainings(jobs Jobs, head *chain.Link) (all []leftover
 		if fresh == nil || fresh.Pending() || link.Number == head.Number || fresh.JobNumber == 0 && fresh.Checkpoint == "" {
 			continue
 		}
-		s := leftover{link: link}
-		if e := jobs.Numbered(fresh.JobNumber); e != nil {
-			s.runs = e.Runs()
-		}
-		all = append(all, s)
+		all = append(all, leftover{link, runsOf(jobs, fresh.JobNumber)})
 	}
 	return all
 }

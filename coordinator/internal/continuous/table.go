@@ -34,15 +34,10 @@ func (m *Manager) date(ctx context.Context, f *follower, files []chain.File) (er
 	if m.tables == nil || f.job.Spec.Data.Events != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
-	defer cancel()
-	m.mu.Lock()
-	all, before := f.chain, f.arrivals.dated
-	m.mu.Unlock()
 	dated := map[string]chain.File{}
-	for _, i := range all.Dated(files) {
+	for _, i := range m.chainOf(f).Dated(files) {
 		file := &files[i]
-		if was, known := before[file.Name]; known && chain.Same(was, *file) {
+		if was, known := f.arrivals.dated[file.Name]; known && chain.Same(was, *file) {
 			file.Span = was.Span
 		} else if file.Span, err = m.tables.Span(ctx, f.job, *file); err != nil {
 			return err
@@ -156,8 +151,6 @@ func (m *Manager) review(ctx context.Context, f *follower, all chain.Chain, diff
 	if len(periods) == 0 {
 		return each, nil
 	}
-	ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
-	defer cancel()
 	found, err := m.tables.Review(ctx, f.record.Models, f.job, periods, all.Head().Checkpoint)
 	if err != nil {
 		return nil, err

@@ -20,36 +20,58 @@ const (
 // Run trains on new files while the leadership lasts.
 func (m *Manager) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		pause := tick
 		m.mu.Lock()
 		f := m.follower
 		m.mu.Unlock()
-		outage := false
+		var err error
 		if f != nil && f.aside == nil {
-			err := m.tendAndNoteIdle(ctx, f)
-			if errors.Is(err, ErrDeposed) || ctx.Err() != nil {
+			if err = m.tendAndNoteIdle(ctx, f); errors.Is(err, ErrDeposed) || ctx.Err() != nil {
 				return // the leadership ends
 			}
 			if err != nil { // the metrics still count the files that arrive
-				_ = m.lookForFiles(ctx, f) // if this fails, too, it is the trouble once the other has gone
+				_ = m.step(ctx, f, m.lookForFiles) // if this fails, too, it is the trouble once the other has gone
 			}
 			m.mu.Lock()
-			trouble := ""
-			if err != nil {
-				trouble, pause = err.Error(), TroublePause
-			}
-			if trouble != f.trouble && err != nil {
+			if f.trouble.isNew(err) {
 				m.Log.Error("the next model cannot be trained or published", "error", err)
 			}
-			f.trouble, outage = trouble, bucket.Passing(err, false)
 			m.mu.Unlock()
 		}
-		m.Outage.Store(outage)
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		m.Outage.Store(bucket.Passing(err, false))
+		pauseAfter(ctx, err)
 	}
+}
+
+// trouble is the text of the error of the last attempt, or empty.
+type trouble string
+
+// isNew notes how an attempt has ended, and reports whether that is an error which has yet to be logged.
+func (t *trouble) isNew(err error) bool {
+	was := *t
+	*t = ""
+	if err != nil {
+		*t = trouble(err.Error())
+	}
+	return err != nil && *t != was
+}
+
+// pauseAfter waits until the next attempt is due.
+func pauseAfter(ctx context.Context, err error) {
+	pause := tick
+	if err != nil {
+		pause = TroublePause
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(pause):
+	}
+}
+
+// step runs one step of a round, with an end in time and with the context that Delegate and StillOwner need.
+func (m *Manager) step(ctx context.Context, f *follower, do func(context.Context, *follower) error) error {
+	ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
+	defer cancel()
+	return do(m.asOwner(ctx, f), f)
 }
 
 // tendFollower is one round of a follower. Each step does nothing unless it is due, so a round may stop anywhere, and the next
@@ -78,13 +100,13 @@ func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
 		m.beginJob,
 	}
 	for _, step := range steps {
-		if err := step(ctx, f); err != nil {
+		if err := m.step(ctx, f, step); err != nil {
 			return err
 		}
 	}
 	// Maintenance comes last, and none of it stops the rest, so that a follower that may not delete still trains. Links are
 	// folded at the very end, because only those whose checkpoints are deleted can be joined.
-	return errors.Join(m.repair(ctx, f), m.deleteModelsAndLeftovers(ctx, f), m.deleteSpareCheckpoints(ctx, f), m.foldOldLinks(ctx, f))
+	return errors.Join(m.step(ctx, f, m.repair), m.deleteModelsAndLeftovers(ctx, f), m.deleteSpareCheckpoints(ctx, f), m.foldOldLinks(ctx, f))
 }
 
 // publish makes the newest model known.
@@ -95,9 +117,7 @@ func (m *Manager) publish(ctx context.Context, f *follower) error {
 	if head == nil || head.Number == published || !listed {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
-	defer cancel()
-	if err := m.Surroundings.Publish(m.asOwner(ctx, f), f.record.Models, head.Name(), head.Checkpoint); err != nil {
+	if err := m.Surroundings.Publish(ctx, f.record.Models, head.Name(), head.Checkpoint); err != nil {
 		return fmt.Errorf("publish model %s: %w", head.Name(), err)
 	}
 	if err := m.report(ctx, f, head); err != nil { // afterwards, so that servers need not wait for it

@@ -89,7 +89,7 @@ func (w *tracedWorld) night([]string) {
 			w.say("caught up with model %s: stuck=%q", told.GetNewest(), told.GetCaughtUp().GetStuck())
 			return
 		}
-		if slices.ContainsFunc(w.jobs, func(e *Job) bool { return e != nil && !e.ended() }) {
+		if slices.ContainsFunc(w.jobs, func(e *Job) bool { return e.underWay() }) {
 			w.finishOrFail()
 		}
 		w.pass(lookPause / 2)

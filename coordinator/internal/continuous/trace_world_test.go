@@ -191,7 +191,7 @@ func (w *tracedWorld) Checkpoint(_ context.Context, number uint64, _ string) (st
 // The Jobs. One that is forgotten is nil.
 
 func (w *tracedWorld) active() *Job {
-	at := slices.IndexFunc(w.jobs, func(e *Job) bool { return e != nil && !e.ended() })
+	at := slices.IndexFunc(w.jobs, func(e *Job) bool { return e.underWay() })
 	if at < 0 {
 		w.t.Fatal("no job is under way")
 	}

@@ -36,18 +36,10 @@ type integrity struct {
 	noticed uint64
 }
 
-// check verifies a checkpoint, on another node if there is much to read.
-func (m *Manager) check(ctx context.Context, f *follower, location string) error {
-	f.integrity.Elsewhere = VerifyElsewhere
-	return f.integrity.Verify(m.Errands.offer(ctx), location)
-}
-
 // secure verifies the checkpoint of a link's model, and writes it again from the servers' memory if it is damaged.
 // It returns where the sound one is. The error is checkpoint.Lost if there is none.
 func (m *Manager) secure(ctx context.Context, f *follower, link *chain.Link, location string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
-	defer cancel()
-	damage := m.check(ctx, f, location)
+	damage := f.integrity.Verify(ctx, location)
 	if !checkpoint.Lost(damage) {
 		return location, damage
 	}
@@ -64,7 +56,7 @@ func (m *Manager) secure(ctx context.Context, f *follower, link *chain.Link, loc
 		return location, damage
 	}
 	if err == nil {
-		err = m.check(ctx, f, written)
+		err = f.integrity.Verify(ctx, written)
 	}
 	if err != nil { // not Lost: the servers keep the model, and it is tried again
 		return "", fmt.Errorf("the checkpoint of model %s has to be written again (%v), which failed: %v", link.Name(), damage, err)
@@ -86,14 +78,12 @@ func (m *Manager) storeIsThere(ctx context.Context, f *follower) error {
 
 // lostOrigin is the damage of the head's checkpoint, if a job has continued from that.
 func (m *Manager) lostOrigin(ctx context.Context, f *follower, s *proto.JobStatus) error {
-	m.mu.Lock()
-	head := f.chain.Head()
-	m.mu.Unlock()
+	head := m.chainOf(f).Head()
 	j, err := job.FromJSON(s.GetSpec())
 	if err != nil || head == nil || j.Spec.From == nil || j.Spec.From.Published().Model != head.Checkpoint {
 		return nil
 	}
-	if err := m.check(ctx, f, head.Checkpoint); checkpoint.Lost(err) {
+	if err := f.integrity.Verify(ctx, head.Checkpoint); checkpoint.Lost(err) {
 		return err
 	}
 	return nil
@@ -121,9 +111,7 @@ func (m *Manager) secureHead(ctx context.Context, f *follower, head *chain.Link)
 // verify is the periodic check. If the checkpoint is lost that the job under way began with, the job goes on in
 // memory, unless a server has restarted and needs that checkpoint. A model of which nothing is left is trained again.
 func (m *Manager) verify(ctx context.Context, f *follower) error {
-	m.mu.Lock()
-	head := f.chain.Head()
-	m.mu.Unlock()
+	head := m.chainOf(f).Head()
 	begin := time.Now()
 	if head == nil || head.Checkpoint == "" || begin.Before(f.integrity.next) {
 		return nil

@@ -23,12 +23,10 @@ var ErrModelInUse = errors.New("the model is in use")
 // leaveWithdrawn goes back to before the oldest model that has been withdrawn in the store. Otherwise the next model
 // would continue from it, and bring back what was rolled back.
 func (m *Manager) leaveWithdrawn(ctx context.Context, f *follower) error {
-	m.mu.Lock()
-	all, published, nextLook := f.chain, f.published, f.arrivals.next
-	m.mu.Unlock()
+	all := m.chainOf(f)
 	head := all.Head()
 	// The store is asked as often as for new files, and before every new model is published.
-	if m.withdrawals == nil || head == nil || head.Number == published && time.Now().Before(nextLook) {
+	if m.withdrawals == nil || head == nil || head.Number == f.published && time.Now().Before(f.arrivals.next) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
@@ -44,7 +42,7 @@ func (m *Manager) leaveWithdrawn(ctx context.Context, f *follower) error {
 		}
 		if withdrawn {
 			at = i
-		} else if head.Number == published { // a rollback withdraws all descendants, too
+		} else if head.Number == f.published { // a rollback withdraws all descendants, too
 			break
 		}
 	}
