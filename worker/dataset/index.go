@@ -152,6 +152,8 @@ func (s *Set) checkSplit(name string, units []*unit, sources []source.Source) er
 // causeOfEmptySplit returns one of the causes of package job, or none. read says that the files have any records.
 func (s *Set) causeOfEmptySplit(read bool) string {
 	switch held := s.schema.Held; {
+	case s.schema.Scoring && held == nil:
+		return job.CauseEmptySplit
 	case read && (s.schema.Delayed != nil || held != nil && held.Random()):
 		return job.CauseTooFew
 	case read && held != nil:

@@ -117,6 +117,6 @@ func (c checks) records(m *measured, h history) {
 		return
 	}
 	m.few = own.records < least.records
-	c.fail(report.GateFailure{Check: job.CheckRecords, File: m.Name}, "it has %s %s, and recent files had %s",
+	c.fail(report.GateFailure{Check: job.CheckRecords, File: m.Name}, "it has %s %s, and recent days had %s",
 		show.Grouped(m.Records), c.unit(), span(whole(least.records), whole(most.records)))
 }

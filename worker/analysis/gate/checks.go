@@ -185,7 +185,7 @@ func (c checks) labelRate(m *measured, h history) {
 		return sizeBeside(f.LabelRate, rateSize(f), f.Records, rateSize(other)/float64(other.Records))
 	}
 	if (hi > lo*c.LabelRateRatio || 1-lo > (1-hi)*c.LabelRateRatio) && differ(m.LabelRate, beside(m.FileStats, nearest), nearest.LabelRate, beside(nearest, m.FileStats)) {
-		c.fail(failure, "its label rate is %s, and that of recent files was %s", percent(m.LabelRate), span(percent(least.LabelRate), percent(most.LabelRate)))
+		c.fail(failure, "its label rate is %s, and that of recent days was %s", percent(m.LabelRate), span(percent(least.LabelRate), percent(most.LabelRate)))
 	}
 }
 
@@ -196,13 +196,13 @@ func (c checks) duplicates(m *measured, h history) {
 	failure := report.GateFailure{Check: job.CheckDuplicates, File: m.Name}
 	for _, f := range h.files {
 		if sameRecords(f, m.FileStats) {
-			c.fail(failure, "it has the same records as the earlier file %s", f.Name)
+			c.fail(failure, "it has the same records as %s", f.Name)
 			return
 		}
 	}
 	_, most, ok := h.extremes(func(f report.FileStats) (float64, bool) { return f.Duplicates, true })
 	if ok && m.Duplicates > most.Duplicates+c.DuplicatesRise && differ(m.Duplicates, float64(m.Records), most.Duplicates, float64(most.Records)) {
-		c.fail(failure, "%s of its records are duplicates, and at most %s were in recent files", percent(m.Duplicates), percent(most.Duplicates))
+		c.fail(failure, "%s of its records are duplicates, and at most %s were on recent days", percent(m.Duplicates), percent(most.Duplicates))
 	}
 }
 
@@ -215,10 +215,10 @@ func (c checks) missing(m *measured, h history, field string) {
 	failure := report.GateFailure{Check: job.CheckMissing, File: m.Name, Field: field}
 	switch {
 	case c.columns == nil || field != job.HistoryItems && field != job.HistoryActions:
-		c.fail(failure, "%s is missing in %s of its %s, and was in at most %s of recent files", c.called(field), percent(now), c.unit(), percent(was))
+		c.fail(failure, "%s is missing in %s of its %s, and was in at most %s on recent days", c.called(field), percent(now), c.unit(), percent(was))
 	case field == job.HistoryItems:
 		failure.Field = c.columns.User
-		c.fail(failure, "%s of its events are the first of users whom the model does not know, and at most %s were in recent files: check how column %s spells the ids",
+		c.fail(failure, "%s of its events are the first of users whom the model does not know, and at most %s were on recent days: check how column %s spells the ids",
 			percent(now), percent(was), c.columns.User)
 	}
 }
@@ -232,7 +232,7 @@ func (c checks) unknown(m *measured, h history, field string) {
 	// A value is known or not in all of its records, so the sample is as large as the number of values.
 	if ok && dropped(1-now, 1-was, c.KnownDrop) && now-was > sigmas*math.Sqrt(was*(1-was)/m.independent[field]) {
 		c.fail(report.GateFailure{Check: job.CheckUnknown, File: m.Name, Field: field},
-			"%s of its values of %s are unknown to the model, and at most %s were in recent files", percent(now), c.called(field), percent(was))
+			"%s of its values of %s are unknown to the model, and at most %s were on recent days", percent(now), c.called(field), percent(was))
 	}
 }
 
@@ -246,7 +246,7 @@ func (c checks) cardinality(m *measured, h history, field string) {
 	falls := now*c.CardinalityRatio < lo && (now < 2 || !c.Accepts())
 	// A day may well have fewer values than a long history.
 	if ok && (rises || falls && !(least.First && len(h.files) == 1)) {
-		c.fail(report.GateFailure{Check: job.CheckCardinality, File: m.Name, Field: field}, "the effective number of values of %s is %s, and was %s in recent files",
+		c.fail(report.GateFailure{Check: job.CheckCardinality, File: m.Name, Field: field}, "the effective number of values of %s is %s, and was %s on recent days",
 			c.called(field), whole(now), span(whole(lo), whole(hi)))
 	}
 }
@@ -259,7 +259,7 @@ func (c checks) auc(m *measured, h history, metric string) {
 	chance := float64(sigmas * m.aucError)
 	switch usual, ok := h.usualAUC(); {
 	case ok && auc < usual-max(chance, leastAUCDrop, c.FileAUCDrop*(usual-0.5)):
-		c.fail(failure, "the model's %s on it is %.4f, and was %.4f on recent files", metric, auc, usual)
+		c.fail(failure, "the model's %s on it is %.4f, and was %.4f on recent days", metric, auc, usual)
 	case !ok && auc < 0.5-max(chance, leastAUCDrop):
 		c.fail(failure, "the model's %s on it is %.4f, which is worse than guessing", metric, auc)
 	case !ok && !h.explained && auc < min(guessing, 0.5+chance) && auc < h.modelAUC-max(chance, leastAUCDrop, c.FileAUCDrop*(h.modelAUC-0.5)):

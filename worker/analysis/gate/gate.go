@@ -113,7 +113,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 		}
 		before = cmp.Or(found, before)
 		if len(before.Files) == 0 {
-			e.note("the earlier model has no statistics of its files, so some checks begin with the next file")
+			e.note("the earlier model has no statistics of its files, so some checks begin with the next day")
 		}
 	}
 	e.history = history{files: slices.Clone(before.Files), modelAUC: before.AUC, heldOut: before.HeldOut}

@@ -109,7 +109,8 @@ func (e *examination) measure(ctx context.Context, of job.Data, p period, score 
 		known = e.inventory
 	}
 	data, err := count(ctx, known, d, e.history, &m.FileStats)
-	if empty := new(dataset.InputError); errors.As(err, &empty) && strings.HasPrefix(empty.Msg, dataset.NoRecords) {
+	var caused interface{ JobCause() string }
+	if errors.As(err, &caused) && caused.JobCause() == job.CauseEmptySplit {
 		return m, nil // a header alone, which training accepts beside other files
 	}
 	if err != nil {

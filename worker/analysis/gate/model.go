@@ -114,7 +114,7 @@ func (e *examination) measureHeldOut(ctx context.Context) error {
 	}
 	sample, err := e.readSample(ctx, d, heldOutSplit(d))
 	if isInput(err) {
-		e.note("the held-out records are no reference for the next file: %v", err)
+		e.note("the held-out records are no reference for the next day: %v", err)
 		return nil
 	} else if err != nil {
 		return err

@@ -89,7 +89,7 @@ func (c checks) outside(file, what string, show func(float64) string, now report
 	if len(recent) == 0 || lo <= now.Mean && now.Mean <= hi {
 		return false
 	}
-	c.fail(report.GateFailure{Check: job.CheckLabelRate, File: file}, "%s is %s, and was %s in recent files", what, show(now.Mean), span(show(lo), show(hi)))
+	c.fail(report.GateFailure{Check: job.CheckLabelRate, File: file}, "%s is %s, and was %s on recent days", what, show(now.Mean), span(show(lo), show(hi)))
 	return true
 }
 
@@ -110,7 +110,7 @@ func (c checks) classes(file string, task report.TaskStats, recent []report.Task
 		}
 	}
 	if added > 0 {
-		c.note("%s of the labels of task %s in %s are classes that recent files did not have, so only the others are compared", percent(added), c.task, file)
+		c.note("%s of the labels of task %s in %s are classes that recent days did not have, so only the others are compared", percent(added), c.task, file)
 	}
 	for _, class := range known {
 		is, was := now[class], each(recent, func(t report.TaskStats) report.Estimate { return t.Classes[class] })
@@ -159,7 +159,7 @@ func (c checks) numbers(file string, now *report.NumberStats, recent []*report.N
 		none.Size += n.Size
 	}
 	if least, most := rangeOf(recent); sharesDiffer(now.Outliers, none, 1) {
-		c.fail(report.GateFailure{Check: job.CheckLabelRate, File: file}, "%s of its labels are far outside the range of recent files, %s to %s",
+		c.fail(report.GateFailure{Check: job.CheckLabelRate, File: file}, "%s of its labels are far outside the range of recent days, %s to %s",
 			percent(now.Outliers.Mean), number(least), number(most))
 	}
 }
