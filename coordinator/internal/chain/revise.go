@@ -61,10 +61,11 @@ func (c Chain) Progress(of Link) (p Progress) {
 	return p
 }
 
-// Revised reports whether a retraining of the newest model would be the first to read a revision of its recent links.
+// Revised reports whether a retraining of the newest model would be the first to read a revision of its recent links. If one of
+// those waits for the next update, the others wait with it.
 func (c Chain) Revised(seconds int64) bool {
-	head := c.Head()
-	return slices.ContainsFunc(c[len(c)-c.RecentLinks(seconds):], func(l Link) bool { return !c.Progress(l).Read && l.Revision.From <= head.Number })
+	unread := slices.DeleteFunc(slices.Clone(c[len(c)-c.RecentLinks(seconds):]), func(l Link) bool { return c.Progress(l).Read })
+	return len(unread) > 0 && !slices.ContainsFunc(unread, func(l Link) bool { return l.Revision.From > c.Head().Number })
 }
 
 // Refused returns the recent links with a revision that the newest model lacks, although a retraining has tried to bring it in.
