@@ -124,8 +124,8 @@ def five_million(sh: Shell) -> Iterator[Result]:
     sh(f"{MILLION} --long-tail".replace("--train-rows 1000000", "--train-rows 5000000"))
     # PyTorch's settings are scaled from those for a million records, so that its table and its penalty stay as large.
     entries = [
-        fathom(sh, "unedited", UNEDITED),
-        peer("PyTorch", "3 epochs", bins=BINS, min_count=50, epochs=3, batch_size=4096, weight_decay=1e-5),
+        fathom(sh, "unedited", UNEDITED, ROUNDS),
+        peer("PyTorch", "3 epochs", ROUNDS, bins=BINS, min_count=50, epochs=3, batch_size=4096, weight_decay=1e-5),
     ]
     return compare(sh, entries)
 

@@ -421,7 +421,7 @@ def long_life(sh: Shell, log: str, seed: int) -> Life:
 
 
 def life(sh: Shell) -> Iterator[Result]:
-    """Each life has a process of its own, which counts only its own CPU time. Half of a night is spent waiting for files to stand still."""
+    """Each life has a process of its own, which counts only its own CPU time."""
     with ProcessPoolExecutor(len(LOGS) * len(SEEDS)) as pool:
         lives = {log: [pool.submit(long_life, sh, log, seed) for seed in SEEDS] for log in LOGS}
         for log, seeds in lives.items():
