@@ -30,6 +30,7 @@ func (a *app) newPS() *cobra.Command {
 			if err := checkCPU(); err != nil {
 				return err
 			}
+			useHugePages()
 			if os.Getenv("GOGC") == "" {
 				debug.SetGCPercent(serverGarbage)
 			}

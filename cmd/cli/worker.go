@@ -32,6 +32,7 @@ func (a *app) newWorker() *cobra.Command {
 			if err := checkCPU(); err != nil {
 				return err
 			}
+			useHugePages()
 			boundGarbage()
 			if memory := ps.MachineMemory(); memory > 0 && os.Getenv("GOMEMLIMIT") == "" { // whoever sets that has sized the worker
 				debug.SetMemoryLimit(int64(memory / 10 * 9))
