@@ -12,6 +12,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -185,8 +186,9 @@ class Replay:
 
 
 def nights(sh: Shell) -> Iterator[Result]:
-    for name, log in LOGS.items():
-        yield Replay(Shell(sh.places, sh.work / name), log).play(COMPARISONS)
+    """The logs run side by side, because a night often waits for its processes."""
+    with ThreadPoolExecutor(2 * (os.cpu_count() or 1)) as pool:
+        yield from pool.map(lambda log: Replay(Shell(sh.places, sh.work / log.name), log).play(COMPARISONS), LOGS.values())
 
 
 def main() -> None:

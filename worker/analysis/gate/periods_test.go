@@ -91,12 +91,15 @@ func TestALastingChangeIsAcceptedAndNoBrokenDay(t *testing.T) {
 	half, none, scrambled := rate(0.15), rate(0), auc(0.5)
 	twice := func(m *measured) { m.Duplicates = 0.5 }
 	usual := func(*measured) {}
+	halfAndFew := func(m *measured) { m.LabelRate, m.Records = 0.15, 1500 }
 	for name, c := range map[string]struct {
 		days []func(*measured)
 		held string
 	}{
 		"two days":              {[]func(*measured){half, half}, "0 1"},
 		"three days":            {[]func(*measured){half, half, half, half}, ""},
+		"a small first day":     {[]func(*measured){halfAndFew, half, half}, ""},
+		"a small second day":    {[]func(*measured){half, halfAndFew, half}, "0 1 2"},
 		"an empty column":       {[]func(*measured){missing(1), missing(1), missing(1)}, ""},
 		"around a broken day":   {[]func(*measured){half, none, half, half}, "1!"},
 		"around a usual day":    {[]func(*measured){half, half, usual, half}, "0 1 3"},
@@ -144,9 +147,10 @@ func TestADayWithoutPositivesDropsNoCorrection(t *testing.T) {
 
 func TestALastingChangeOfTheLabelIsNotedWithItsTimeAndRates(t *testing.T) {
 	e := &examination{checks: checks{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}}
-	days := []*measured{day(hours(24, 48), rate(0.125)), day(hours(48, 72), rate(0.125)), day(hours(72, 96), rate(0.125))}
+	// The first day after the change is not accepted with the others. It must not be adjusted as if it had the earlier rate.
+	days := []*measured{day(hours(24, 48), rate(0.05)), day(hours(48, 72), rate(0.125)), day(hours(72, 96), rate(0.125)), day(hours(96, 120), rate(0.125))}
 	recent := history{files: e.judgeMatured(days, []report.FileStats{day(hours(0, 24), rate(0.25)).FileStats}, false)}
-	if want := (job.LabelShift{Time: days[0].Oldest, Before: 0.25}); e.shift != want || recent.meanLabel(want.Time) != 0.125 {
+	if want := (job.LabelShift{Time: days[0].Oldest, Before: 0.25}); e.shift != want || recent.meanLabel(days[1].Oldest) != 0.125 {
 		t.Errorf("the shift is %+v, to %v", e.shift, recent.meanLabel(want.Time))
 	}
 }

@@ -47,15 +47,17 @@ func (w *walk) extendRow(m *measured) (accepted []*measured) {
 	for _, other := range w.row {
 		others.add(other.FileStats)
 	}
-	if trial := *m; len(w.row) > 0 && len(w.failures(&trial, others, w.selected)) > 0 {
+	// A few days are a narrow reference, so they decide only about the checks that the period has failed.
+	failed := func(k periodCheck) bool { return m.hasFailed(k.name) }
+	if trial := *m; len(w.row) > 0 && len(w.failures(&trial, others, failed)) > 0 {
 		w.row = nil
 	}
 	if w.row = append(w.row, m); len(w.row) < job.LastingPeriods {
 		return nil
 	}
 	accepted, w.row = w.row, nil
-	if slices.ContainsFunc(m.failures, func(f report.GateFailure) bool { return f.Check == job.CheckLabelRate }) {
-		w.shift = job.LabelShift{Time: accepted[0].Oldest, Before: w.reference.meanLabel(0)}
+	if m.hasFailed(job.CheckLabelRate) {
+		w.shift = job.LabelShift{Time: w.reference.endBefore(accepted[0].Oldest), Before: w.reference.meanLabel(0)}
 	}
 	why := accepted[0].failures[0].Reason
 	for _, p := range accepted {
@@ -63,6 +65,20 @@ func (w *walk) extendRow(m *measured) (accepted []*measured) {
 	}
 	w.note("a lasting change is accepted, because %d periods in a row from %s on resemble each other: %s", len(accepted), accepted[0].Name, why)
 	return accepted
+}
+
+func (m *measured) hasFailed(check string) bool {
+	return slices.ContainsFunc(m.failures, func(f report.GateFailure) bool { return f.Check == check })
+}
+
+// endBefore is when the last period before a time has ended, or 0. Those in between may belong to a change that is accepted later.
+func (h history) endBefore(at int64) (end int64) {
+	for _, f := range h.files {
+		if f.Time > 0 && f.Time < at {
+			end = max(end, f.Time+1)
+		}
+	}
+	return end
 }
 
 // enter adds what has become of some periods to the verdict and to the findings. counted says that all their records were measured.
