@@ -5,8 +5,7 @@ import (
 	"os"
 	"runtime/debug"
 	"sync"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 
 	"github.com/fathom-train/fathom/ps"
 )
@@ -24,6 +23,6 @@ var useHugePages = sync.OnceFunc(func() {
 	// Go has no setting for this. But advice stays with an address, and Go uses free addresses before it maps new ones.
 	// Nothing is written here, so this takes no memory.
 	untouched := make([]byte, min(hugeHeapMax, ps.MachineMemory()/4))
-	_ = unix.Madvise(untouched, unix.MADV_HUGEPAGE) // advice only
+	_ = syscall.Madvise(untouched, syscall.MADV_HUGEPAGE) // advice only
 	debug.FreeOSMemory()
 })
