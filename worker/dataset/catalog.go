@@ -90,6 +90,20 @@ func (c *Catalog) Again(ctx context.Context, d job.Data) (_ *Catalog, err error)
 	return &next, err
 }
 
+// SharesCells reports whether another catalog has this one's memory, through Again, and the same Keys and Amounts.
+func (c *Catalog) SharesCells(other *Catalog) bool {
+	if &c.starts[0] != &other.starts[0] || c.Len() != other.Len() || c.data.DateOrder != other.data.DateOrder {
+		return false
+	}
+	return !slices.ContainsFunc(c.Columns, func(name string) bool { return c.separator(name) != other.separator(name) })
+}
+
+// separator is that of the lists in a column, or empty.
+func (c *Catalog) separator(column string) string {
+	_, separator := c.values.e.Schema.Reads(column)
+	return separator
+}
+
 func readCatalog(ctx context.Context, d job.Data, all, pieces bool) (*Catalog, error) {
 	c := &Catalog{starts: []int{0}, ids: IDsOf(d), reading: readingOf(d)}
 	err := c.read(ctx, d, all)
@@ -355,7 +369,7 @@ func (c *Catalog) Key(column int, value string) uint64 {
 
 // Keys returns a function that appends those of an item's cell in a column: its own, and those of the values in its list.
 func (c *Catalog) Keys(column int) func(to []uint64, item int) []uint64 {
-	_, separator := c.values.e.Schema.Reads(c.Columns[column])
+	separator := c.separator(c.Columns[column])
 	return func(to []uint64, item int) []uint64 {
 		cell := c.Cell(item, column)
 		if to = append(to, c.Key(column, cell)); separator == "" && !strings.HasPrefix(cell, "[") {

@@ -13,7 +13,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/internal/events"
-	"github.com/fathom-train/fathom/worker/internal/huge"
 	"github.com/fathom-train/fathom/worker/internal/nearest"
 )
 
@@ -114,60 +113,51 @@ type Blender struct {
 	index   *nearest.Index
 	ids     dataset.IDs
 	numbers *events.Numbers
-	// places has that of each item of counts, or -1. keys and stored have the id's key and the counts of each place.
-	places []int32
-	keys   []uint64
-	stored []counts
+	// places has that of each number of an item, or -1, and numberAt the number of each place.
+	places, numberAt []int32
 	// trending has the best places by each of events.HalfLives.
 	trending [][]int32
 	// popular has all places by their recent counts, and fresh those of the new items.
-	popular, fresh []int32
-	chosen         nearest.Set
-	tallies        sync.Pool
+	popular, fresh  []int32
+	chosen, trained nearest.Set
+	tallies         sync.Pool
 }
 
 // New returns one for a catalog. id names the item of each vector.
 func New(d job.Data, c *events.Counts, index *nearest.Index, id func(place int) string) *Blender {
 	b := &Blender{counts: c, index: index, ids: dataset.IDsOf(d), places: slices.Repeat([]int32{-1}, c.Len())}
 	b.numbers, b.chosen = c.Numbers(b.ids, index.Len()), nearest.NoneOf(index.Len())
-	b.keys = make([]uint64, index.Len())
-	b.stored = huge.Make[counts](index.Len())
-	for place := range b.keys {
-		b.keys[place] = b.ids.Key(id(place))
+	b.trained, b.numberAt = nearest.NoneOf(index.Len()), make([]int32, index.Len())
+	keys := make([]uint64, index.Len())
+	for place := range keys {
+		keys[place] = b.ids.Key(id(place))
 	}
-	for place := range int32(index.Len()) { // nothing else, so that many cache misses overlap
-		key := b.keys[place]
+	for place, key := range keys { // nothing else, so that many cache misses overlap
 		n, counted := b.numbers.Of(key)
 		if counted {
-			b.places[n] = place
+			b.places[n] = int32(place)
 		} else { // the catalog is newer than the model
+			n = int32(len(b.places))
 			b.numbers.Add(key)
-			b.places = append(b.places, place)
+			b.places = append(b.places, int32(place))
 		}
+		b.numberAt[place] = n
 	}
-	for n, place := range b.places[:c.Len()] { // in the order of the file
-		if place >= 0 {
-			b.stored[place] = countsOf(c.Popularity(int32(n)))
-		}
-	}
+	b.rank()
 	for place := range int32(index.Len()) {
-		if b.Chosen(int(place)) {
-			b.chosen.Add(int(place))
-		}
 		if !b.Trained(int(place)) {
 			b.fresh = append(b.fresh, place)
 		}
 	}
-	b.sortPopular()
 	b.tallies.New = func() any { return &tallies{at: make([]int32, index.Len()), all: make([]tally, 1)} }
 	return b
 }
 
 // Trained reports whether an item is no longer new.
-func (b *Blender) Trained(place int) bool { return b.stored[place][ofTotal] >= trainedEvents }
+func (b *Blender) Trained(place int) bool { return b.trained.Has(place) }
 
 // Chosen reports whether an item has any event.
-func (b *Blender) Chosen(place int) bool { return b.stored[place][ofTotal] > 0 }
+func (b *Blender) Chosen(place int) bool { return b.chosen.Has(place) }
 
 // Number returns an item's place in the counts.
 func (b *Blender) Number(id string) (n int32, known bool) {
@@ -332,9 +322,10 @@ func (b *Blender) Candidates(q Query) []Candidate {
 }
 
 func (b *Blender) candidate(q *Query, live *present, t *tally, scale [2]float32) Candidate {
-	counted := b.stored[t.place]
+	number := b.numberAt[t.place]
+	counted := b.stored(number)
 	if live != nil {
-		counted = live.countsOf(b.keys[t.place], &counted)
+		counted = live.countsOf(b.numbers.Key(number), &counted)
 	}
 	c := Candidate{Place: t.place, untried: counted[ofTotal] == 0 && t.own[0] == 0, live: live != nil}
 	x := &c.Inputs

@@ -19,8 +19,13 @@ const (
 
 type counts [kinds]float32
 
-func countsOf(item events.Popularity) counts {
-	c := counts{item.Total, item.Recent, item.Latest}
+// stored returns the model's counts of an item. They are decoded each time, because a copy would take 36 MB for a million items.
+func (b *Blender) stored(number int32) (c counts) {
+	if int(number) >= b.counts.Len() { // the catalog is newer than the model
+		return c
+	}
+	item := b.counts.Popularity(number)
+	c = counts{item.Total, item.Recent, item.Latest}
 	copy(c[ofTrend:], item.Trend[:])
 	return c
 }
@@ -62,21 +67,39 @@ const (
 	trendingMax         = 500
 )
 
-// sortPopular orders the places by the model's counts.
-func (b *Blender) sortPopular() {
-	order := make([]radix.Entry, len(b.stored))
-	for place := range b.stored {
-		recent := kernel.Log(b.stored[place][ofRecent] + 0.1)
-		total := b.stored[place][ofTotal]
-		order[place] = radix.Entry{Key: uint64(radix.Of32(-recent))<<32 | uint64(radix.Of32(-total)), Place: int32(place)}
+// rank orders the places by the model's counts, and notes which have any and which have enough.
+func (b *Blender) rank() {
+	order := make([]radix.Entry, len(b.numberAt))
+	for number, place := range b.places { // in the order of the file
+		if place < 0 {
+			continue
+		}
+		c := b.stored(int32(number))
+		if c[ofTotal] > 0 {
+			b.chosen.Add(int(place))
+		}
+		if c[ofTotal] >= trainedEvents {
+			b.trained.Add(int(place))
+		}
+		recent := kernel.Log(c[ofRecent] + 0.1)
+		order[place] = radix.Entry{Key: uint64(radix.Of32(-recent))<<32 | uint64(radix.Of32(-c[ofTotal])), Place: place}
 	}
 	radix.Sort(order)
 	b.popular = make([]int32, len(order))
 	for i, e := range order {
 		b.popular[i] = e.Place
 	}
-	for k := ofTrend; k < kinds && b.counts.Span != nil; k++ {
-		b.trending = append(b.trending, events.Best(b.popular, trendingMax, func(place int32) float32 { return b.stored[place][k] }))
+	if b.counts.Span == nil {
+		return
+	}
+	trend := make([]float32, len(order))
+	for k := range events.HalfLives {
+		for number, place := range b.places[:b.counts.Len()] {
+			if place >= 0 {
+				trend[place] = b.counts.Trend(int32(number), k)
+			}
+		}
+		b.trending = append(b.trending, events.Best(b.popular, trendingMax, func(place int32) float32 { return trend[place] }))
 	}
 }
 

@@ -176,9 +176,14 @@ func (c *Counts) Popularity(item int32) Popularity {
 	_, own := c.entry(item)
 	p := Popularity{Total: countAt(own), Recent: countAt(own[countBytes:]), Latest: countAt(own[2*countBytes:])}
 	for k := 0; k < len(p.Trend) && c.Span != nil; k++ {
-		p.Trend[k] = countAt(c.trends[int(item)*trendBytes+k*countBytes:])
+		p.Trend[k] = c.Trend(item, k)
 	}
 	return p
+}
+
+// Trend returns one of an item's, from counts that have a Span.
+func (c *Counts) Trend(item int32, halfLife int) float32 {
+	return countAt(c.trends[int(item)*trendBytes+halfLife*countBytes:])
 }
 
 // Neighbors returns those of an item. One that is newer than the counts has none.

@@ -29,6 +29,9 @@ func (x *Numbers) Add(key uint64) {
 	*x.slot(key) = int32(len(x.keys))
 }
 
+// Key returns that of a number.
+func (x *Numbers) Key(n int32) uint64 { return x.keys[n] }
+
 // Of returns the number of a key.
 func (x *Numbers) Of(key uint64) (n int32, known bool) {
 	n = *x.slot(key)

@@ -36,6 +36,7 @@ func (m *Model) Retrieves() error {
 }
 
 // IndexLike builds the indexes that requests have needed of the catalog of an earlier version, so that none waits for them.
+// Call it before the first request.
 func (m *Model) IndexLike(earlier *Model) {
 	if c := m.CurrentCatalog(); c != nil {
 		c.indexLike(earlier.CurrentCatalog())

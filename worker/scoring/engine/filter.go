@@ -64,12 +64,13 @@ func (s sortedBy) removeFrom(set nearest.Set) {
 }
 
 func (c *Catalog) indexColumns() {
+	items := c.Catalog // a later version may take the indexes over, which must not keep this one's vectors alive
 	for column := range c.Columns {
-		x := columnIndex{keys: c.Keys(column)}
+		x := columnIndex{keys: items.Keys(column)}
 		x.values = newLazyIndex(func() sortedBy {
-			all := make(sortedBy, 0, c.Len())
+			all := make(sortedBy, 0, items.Len())
 			keys := []uint64(nil)
-			for place := range c.Len() {
+			for place := range items.Len() {
 				keys = x.keys(keys[:0], place)
 				for _, key := range keys {
 					all = append(all, radix.Entry{Key: key, Place: int32(place)})
@@ -78,9 +79,9 @@ func (c *Catalog) indexColumns() {
 			return all
 		})
 		x.amounts = newLazyIndex(func() sortedBy {
-			all := make(sortedBy, 0, c.Len())
-			for place := range c.Len() {
-				if amount, ok := c.Amount(c.Cell(place, column)); ok {
+			all := make(sortedBy, 0, items.Len())
+			for place := range items.Len() {
+				if amount, ok := items.Amount(items.Cell(place, column)); ok {
 					all = append(all, radix.Entry{Key: radix.Of64(amount), Place: int32(place)})
 				}
 			}
@@ -96,9 +97,14 @@ func (c *Catalog) indexColumns() {
 	}
 }
 
-// indexLike builds the indexes that requests have needed of an earlier catalog, which may be nil.
+// indexLike builds the indexes that requests have needed of an earlier catalog, which may be nil. If both have the same
+// cells, it takes them over. No request may use c yet.
 func (c *Catalog) indexLike(earlier *Catalog) {
 	if earlier == nil {
+		return
+	}
+	if c.SharesCells(earlier.Catalog) {
+		c.columns = earlier.columns
 		return
 	}
 	for i, name := range earlier.Columns {
