@@ -2,6 +2,7 @@ package table
 
 import (
 	"math/bits"
+	"slices"
 	"unsafe"
 
 	"github.com/fathom-train/fathom/shard"
@@ -109,28 +110,23 @@ func (l line) tally(k shard.Key, occurrences, enough uint32) bool {
 }
 
 func (l line) empty() bool {
-	var some uint64
-	for _, word := range l.words {
-		some |= word
-	}
-	return some == 0
+	return !slices.ContainsFunc(l.words, func(word uint64) bool { return word != 0 })
 }
 
 // reaching returns how many counters are at least 2 to the power of bit.
 func (l line) reaching(bit int) (n int) {
-	for rest := l.words; len(rest) > 0; rest = rest[4*l.Bits:] { // four groups at a time, which any line has
-		a := rest[bit:l.Bits]
-		b, c, d := rest[bit+l.Bits:][:len(a)], rest[bit+2*l.Bits:][:len(a)], rest[bit+3*l.Bits:][:len(a)]
-		var inA, inB, inC, inD uint64
-		for i := range a {
-			inA |= a[i]
-			inB |= b[i]
-			inC |= c[i]
-			inD |= d[i]
-		}
-		n += bits.OnesCount64(inA) + bits.OnesCount64(inB) + bits.OnesCount64(inC) + bits.OnesCount64(inD)
+	for first := 0; first < l.Counters; first += 64 {
+		n += reachingIn(l.group(first), bit)
 	}
 	return n
+}
+
+func reachingIn(group []uint64, bit int) int {
+	var some uint64
+	for _, word := range group[bit:] {
+		some |= word
+	}
+	return bits.OnesCount64(some)
 }
 
 // crowded reports whether the line has so many values that it overcounts a new one too much. The fewer occurrences make
@@ -143,7 +139,11 @@ func (l line) crowded() bool {
 	case 2:
 		sixteenths = 9
 	}
-	return l.reaching(max(0, l.Bits-4)) > l.Counters*sixteenths/16
+	lowNeeded := l.Counters - l.Counters*sixteenths/16
+	for first := 0; first < l.Counters && lowNeeded > 0; first += 64 { // the first group decides for most lines
+		lowNeeded -= 64 - reachingIn(l.group(first), max(0, l.Bits-4))
+	}
+	return lowNeeded > 0
 }
 
 // fade takes one from every counter that is not zero.

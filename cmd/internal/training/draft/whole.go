@@ -60,7 +60,7 @@ func (ls levels) coded() bool {
 			beside = ls[i+1].n
 		}
 		off := float64(l.n - beside)
-		return math.Abs(l.value) >= 3000 && math.Mod(l.value, 10) != 0 && l.n >= 5 && off*off >= 5*float64(l.n+beside) && 3*math.Abs(off) > float64(l.n+beside)
+		return math.Abs(l.value) >= 3000 && l.n >= 5 && math.Mod(l.value, 10) != 0 && off*off >= 5*float64(l.n+beside) && 3*math.Abs(off) > float64(l.n+beside)
 	}) > 0.3
 }
 
@@ -70,7 +70,7 @@ func (ls levels) erratic() bool {
 	var pairs, rises, falls int
 	for i := 1; i < len(ls); i++ {
 		a, b := ls[i-1], ls[i]
-		if b.value != a.value+1 || math.Mod(a.value*b.value, 5) == 0 || a.n+b.n < 30 {
+		if b.value != a.value+1 || a.n+b.n < 30 || math.Mod(a.value*b.value, 5) == 0 {
 			continue
 		}
 		if pairs++; b.n > 2*a.n {
