@@ -26,8 +26,9 @@ type unlogged struct {
 	on, unsaved atomic.Bool
 }
 
-// Between two snapshots lie saveBeats heartbeats, or saveRest times as long as the last one took.
-const saveBeats, saveRest = 10, 3
+// Between two snapshots lie saveBeats heartbeats, or saveRest times as long as the last one took. That bounds both the
+// steps that a crash costs, and the share of the time that snapshots take.
+const saveBeats, saveRest = 40, 10
 
 // skipLog applies the commands if they need no log. Otherwise it returns nil, once the state is on disk. The caller has the turn.
 func (g *Group) skipLog(cmds [][]byte) ([]fsm.Result, error) {
