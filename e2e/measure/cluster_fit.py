@@ -23,8 +23,10 @@ def measure(binary: Path, cache: Path, clusters: list[Cluster], rounds: int) -> 
     for job in [*FITTED, CHECKED]:
         file = job.prepare(binary, cache)
         runs = []
-        for on in clusters:
-            times = [cluster_runs.steps(cluster_runs.Trial(binary, job, file, on, share=0, cgroup=None)) for _ in range(rounds)]
+        # The clusters of a round run in turn, so that a slow spell of the machine hits them alike.
+        every = [cluster_runs.steps(cluster_runs.Trial(binary, job, file, on, share=0, cgroup=None)) for on in clusters * rounds]
+        for place, on in enumerate(clusters):
+            times = every[place :: len(clusters)]
             print(job.name, on, json.dumps(times), file=sys.stderr, flush=True)
             busiest = {f"{role}_ms": median(max(one[f"{role}s"]) for one in times) for role in ("worker", "server")}
             runs.append({"sets": job.sets(on), "relayed": times[0]["relay_calls"] > 0} | busiest)
