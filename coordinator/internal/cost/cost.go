@@ -42,9 +42,10 @@ const (
 	serialShare = 0.35
 	// jitter is the standard deviation of a worker's time for a step, as a share of it.
 	jitter = 0.1
-	// overlap is the part of the less busy role's CPU time that passes beside the other's even without a pipeline, such as
-	// loading the next batch and collecting garbage. It follows from steps on the clock, on five clusters of limited processes.
-	overlap = 0.4
+	// Even without a pipeline, a part of the less busy role's CPU time passes beside the other's: a worker loads its next batch,
+	// and a server answers one worker while the others compute. What does not is exposedLeast, plus exposedByOne divided among
+	// the workers. Both follow from steps on the clock, with one and with four limited workers.
+	exposedLeast, exposedByOne = 0.2, 0.4
 	// pullRecords is how many records a worker pulls the rows of at once.
 	pullRecords = 1 << 16
 )
@@ -94,7 +95,7 @@ func Estimate(j Job, m Machines, workers, servers int) Step {
 	}
 
 	slowest := step.working * (1 + jitter*math.Log(l.workers))
-	processors := slowest + serving - overlap*min(slowest, serving)
+	processors := max(slowest, serving) + (exposedLeast+exposedByOne/l.workers)*min(slowest, serving)
 	waiting := l.waiting(j, m)
 	chain := (processors + waiting) / float64(1+j.Depth)
 	if chain > step.Seconds && waiting > max(step.working, serving) {

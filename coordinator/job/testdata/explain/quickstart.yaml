@@ -222,7 +222,7 @@ spec:
 # memory of one server, predicted: 68 MiB for at most 526,682 rows of 136 bytes, 1 MiB for the network, 160 MiB for the process; give it 230 MiB
 # a value that min_count keeps waiting takes 29 bytes instead of a row: 28 MiB on one server for every 1,000,000
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
-# speed, estimated for workers on machines of 16 cores, servers of 16 cores and 10 Gbit/s: at most 319,000 records a second, bound by the time from pull to update
+# speed, estimated for workers on machines of 16 cores, servers of 16 cores and 10 Gbit/s: at most 329,000 records a second, bound by the time from pull to update
 # CPU time of a step, estimated: 21.4 ms on the busiest worker, 36.1 ms on the busiest server
 # what to add: twice the servers (1.4 times as fast)
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
