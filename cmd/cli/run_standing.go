@@ -30,11 +30,7 @@ func (a *app) keepFollowing(ctx context.Context, c client.API, dir string, o out
 func (a *app) keepStanding(ctx context.Context, f *proto.Follower) caughtup.Standing {
 	s := caughtup.Standing{Of: f.GetNewest(), Stuck: f.GetCaughtUp().GetStuckCount()}
 	days, err := report.DaysOf(f)
-	for _, d := range days {
-		if d.Outcome == report.DayPublished && d.Time.After(s.NewestDay) {
-			s.NewestDay = d.Time
-		}
-	}
+	s.NewestDay = newestDay(days, time.Now())
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, standingPatience)
 		defer cancel()
@@ -44,6 +40,19 @@ func (a *app) keepStanding(ctx context.Context, f *proto.Follower) caughtup.Stan
 		a.warnOf(fmt.Sprintf("the servers' metrics of this follower are not up to date: %v", err))
 	}
 	return s
+}
+
+// newestDay is the time of the newest published day. One in the future has a wrong date, and would silence the alert for a table
+// that has stopped growing.
+func newestDay(days []report.Day, now time.Time) (newest time.Time) {
+	// The date of a partition stands for its last second, and may be that of another time zone.
+	latest := now.Add(48 * time.Hour)
+	for _, d := range days {
+		if d.Outcome == report.DayPublished && d.Time.After(newest) && d.Time.Before(latest) {
+			newest = d.Time
+		}
+	}
+	return newest
 }
 
 // ageOf continues followLine with the age of the newest day, if the records have times.
