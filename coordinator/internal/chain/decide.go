@@ -248,6 +248,17 @@ func (p *Plan) holdWhatIsOverdue() {
 	}
 }
 
+// Dated reports whether the learned records have times.
+func (p *Plan) Dated() bool { return p.known.newest > 0 }
+
+// Ahead returns the newest learned time if records of the present would be too old for an update, and otherwise the zero time.
+func (p *Plan) Ahead(now time.Time) time.Time {
+	if !p.known.old(job.Span{Oldest: now.Unix(), Newest: now.Unix()}) {
+		return time.Time{}
+	}
+	return time.Unix(p.known.newest, 0).UTC()
+}
+
 // With returns the files for which one of some actions is decided.
 func (p *Plan) With(actions ...Action) (files []File) {
 	for _, d := range p.Decisions {

@@ -68,26 +68,26 @@ func (c Chain) Revised(seconds int64) bool {
 	return len(unread) > 0 && !slices.ContainsFunc(unread, func(l Link) bool { return l.Revision.From > c.Head().Number })
 }
 
-// Refused returns the recent links with a revision that the newest model lacks, although a retraining has tried to bring it in.
-func (c Chain) Refused(seconds int64) []Link {
-	return slices.DeleteFunc(slices.Clone(c[len(c)-c.RecentLinks(seconds):]), func(l Link) bool { return c.Progress(l).Refused == "" })
+// Unserved returns the recent links with a revision that the newest model lacks.
+func (c Chain) Unserved(seconds int64) []Link {
+	return slices.DeleteFunc(slices.Clone(c[len(c)-c.RecentLinks(seconds):]), func(l Link) bool { return c.Progress(l).Served })
 }
 
-// AcceptRetrained lets the next retrained model win, because it has the revisions that were refused.
+// AcceptRetrained lets the next retrained model win, because it has the revisions that the newest model lacks.
 func (c Chain) AcceptRetrained() ([]Link, error) {
-	changed := c.Refused(0)
+	changed := c.Unserved(0)
 	for i, l := range changed {
-		changed[i].Revision = &Revision{What: l.Revision.What, From: c.Head().Number, Accepted: true}
+		changed[i].Revision = &Revision{What: l.Revision.What, From: max(l.Revision.From, c.Head().Number), Accepted: true}
 	}
 	if len(changed) == 0 {
-		return nil, errors.New("no retrained model with a change of the table has been refused")
+		return nil, errors.New("the newest model lacks no change of the table")
 	}
 	return changed, nil
 }
 
 // Accepted reports whether that is still to happen.
 func (c Chain) Accepted() bool {
-	return slices.ContainsFunc(c, func(l Link) bool { return !c.Progress(l).Served && l.Revision.Accepted })
+	return slices.ContainsFunc(c.Unserved(0), func(l Link) bool { return l.Revision.Accepted })
 }
 
 // Added returns the files of the difference that the model lacks.

@@ -86,7 +86,8 @@ func (f *follower) busy() bool {
 
 // stuck names all that an idle follower's newest model lacks, and that a person should know of. A deleted file waits for nobody.
 func (f *follower) stuck() (all []string) {
-	for _, d := range f.plan().Decisions {
+	plan := f.plan()
+	for _, d := range plan.Decisions {
 		switch d.Action {
 		case chain.Hold:
 			all = append(all, chain.Called(d.Files)+": "+d.Reason)
@@ -94,11 +95,20 @@ func (f *follower) stuck() (all []string) {
 			all = append(all, chain.Called(d.Files)+": "+d.Reason+", and cannot be checked until the next model is there")
 		}
 	}
-	if !f.retrains(f.chain) {
+	head := f.chain.Head()
+	if head == nil {
 		return all
 	}
-	for _, link := range f.chain.Refused(f.updates(f.chain.Head()).ExpireSeconds()) {
-		all = append(all, f.revisionNote(link))
+	retrains := f.retrains(f.chain)
+	unserved := f.chain.Unserved(f.updates(head).ExpireSeconds())
+	for _, link := range unserved {
+		// Without times, a changed file may only have grown, which has given an update.
+		if retrains && f.chain.Progress(link).Refused != "" || !retrains && plan.Dated() && !link.Revision.Accepted {
+			all = append(all, f.revisionNote(link))
+		}
+	}
+	if ahead := plan.Ahead(time.Now()); !ahead.IsZero() && (len(unserved) > 0 || !retrains) {
+		all = append(all, "the days up to "+ahead.Format(time.DateOnly)+": their dates are in the future, so all real days count as far older ones and give no update")
 	}
 	return all
 }

@@ -109,7 +109,7 @@ func (m *Manager) correctFollower(ctx context.Context, r *proto.FollowRequest) (
 	return told, more, err
 }
 
-// retrainedWord is what retry takes in place of a file, to accept a retrained model that has lost its contest.
+// retrainedWord is what retry takes in place of a file, to leave the changes of a table to the next retrained model, however it scores.
 const retrainedWord = "retrained"
 
 // correct returns the links that a request changes.

@@ -203,8 +203,10 @@ func (f *follower) revisionNote(l chain.Link) string {
 	case p.Read:
 	case f.source == nil: // only the model store has been read
 		then = "and no retraining has read that yet"
+	case l.Revision.Accepted:
+		then = "and somebody has accepted that it waits for the next retraining"
 	case !f.retrains(f.chain):
-		then = "and the model does not learn that, because this follower does not retrain"
+		then = "and the model does not learn that, because this follower does not retrain; to go on without it: fathom follow retry " + retrainedWord
 	case l.Number < f.chain[len(f.chain)-f.chain.RecentLinks(f.updates(f.chain.Head()).ExpireSeconds())].Number:
 		then = "and no retraining reads records that old"
 	}

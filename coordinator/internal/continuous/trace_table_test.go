@@ -34,7 +34,8 @@ type tracedTable struct {
 	brief, unreadable bool
 }
 
-const dayZero, tracedDay = 20_000, 24 * 60 * 60
+// The clock of a trace stands at day 957.
+const dayZero, tracedDay = 10_000, 24 * 60 * 60
 
 var daysInName = regexp.MustCompile(`d=(-?\d+)(?:\.\.(\d+))?`)
 
