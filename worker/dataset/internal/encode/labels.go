@@ -168,7 +168,7 @@ func AddOther(others []string, v string) []string {
 	return append(others, v)
 }
 
-const missingLabel = "the label is missing"
+const missingLabel = "the label is missing; to skip such records, set data.max_bad_records"
 
 // noLabel is for a row that has none: a fault, unless the data are only scored.
 func (e *Encoder) noLabel(row int) {
