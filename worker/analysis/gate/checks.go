@@ -56,7 +56,7 @@ type history struct {
 	modelAUC float64
 	// heldOut is the same for the metrics of each task.
 	heldOut byTask
-	// explained says that the model lacks inputs on the new file, whose labels still depend on its features.
+	// explained says that the labels of the new file still depend on its features, so that only a model worse than guessing counts.
 	explained bool
 }
 
@@ -107,6 +107,8 @@ type checks struct {
 	task string
 	// retrieval says that only positives are read.
 	retrieval bool
+	// onlyDamage leaves out what a real change can explain.
+	onlyDamage bool
 	// live says that servers have written all files. An unusual day is no broken export, so only the lists can fail.
 	live bool
 	// otherClasses are the tasks whose list of classes is not the current model's.
@@ -151,6 +153,7 @@ func (c checks) failures(m *measured, h history, selected selection) []report.Ga
 // damage returns those of the failures that no real change explains: labels that have vanished or are scrambled, and duplicates.
 func (c checks) damage(m *measured, h history, selected selection) []report.GateFailure {
 	c.LabelRateRatio = max(c.LabelRateRatio, lostRatio)
+	c.onlyDamage = true
 	return c.failures(m, h, func(k periodCheck) bool { return k.damage && selected(k) })
 }
 
@@ -258,9 +261,9 @@ func (c checks) auc(m *measured, h history, metric string) {
 	auc, failure := *m.AUC, report.GateFailure{Check: job.CheckFileAUC, File: m.Name}
 	chance := float64(sigmas * m.aucError)
 	switch usual, ok := h.usualAUC(); {
-	case ok && auc < usual-max(chance, leastAUCDrop, c.FileAUCDrop*(usual-0.5)):
+	case ok && !(h.explained && c.onlyDamage) && auc < usual-max(chance, leastAUCDrop, c.FileAUCDrop*(usual-0.5)):
 		c.fail(failure, "the model's %s on it is %.4f, and was %.4f on recent days", metric, auc, usual)
-	case !ok && auc < 0.5-max(chance, leastAUCDrop):
+	case (!ok || c.onlyDamage) && auc < 0.5-max(chance, leastAUCDrop):
 		c.fail(failure, "the model's %s on it is %.4f, which is worse than guessing", metric, auc)
 	case !ok && !h.explained && auc < min(guessing, 0.5+chance) && auc < h.modelAUC-max(chance, leastAUCDrop, c.FileAUCDrop*(h.modelAUC-0.5)):
 		// A model's AUC on the records of its own job is higher than on later ones, so only a collapse counts.

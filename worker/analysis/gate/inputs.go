@@ -11,8 +11,8 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// A model that has lost a column, or knows none of the ids any more, may be left guessing. That looks like scrambled labels, and the
-// model would only get staler while such days are held back. The records themselves tell the two apart: scrambled labels depend on no field.
+// A model may be left guessing by a lost column, by new ids, or by a day on which other causes are at work. That looks like scrambled
+// labels. The records themselves tell the two apart: scrambled labels depend on no field.
 
 // withInputsOf leaves out the files in which the model had a field that it mostly lacks in m. The checks of missing and unknown
 // values judge that change.

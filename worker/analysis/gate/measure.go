@@ -131,7 +131,7 @@ func (e *examination) measure(ctx context.Context, of job.Data, p period, score 
 	var beside sync.WaitGroup
 	defer beside.Wait()
 	beside.Go(func() { m.setCardinalities(raw, d.ResolvedFields(), e.Job.TimeColumn()) })
-	if e.Accepts() && e.current != nil {
+	if e.Accepts() {
 		beside.Go(func() { m.setDependent(raw, d) })
 	}
 	if sample, err = e.readFor(ctx, by, d, "test", sample); sample == nil {

@@ -92,6 +92,8 @@ func TestALastingChangeIsAcceptedAndNoBrokenDay(t *testing.T) {
 	twice := func(m *measured) { m.Duplicates = 0.5 }
 	usual := func(*measured) {}
 	halfAndFew := func(m *measured) { m.LabelRate, m.Records = 0.15, 1500 }
+	otherCauses := func(m *measured) { m.AUC, m.dependent = new(0.5), map[string]bool{"": true} }
+	inverted := func(m *measured) { m.AUC, m.dependent = new(0.2), map[string]bool{"": true} }
 	for name, c := range map[string]struct {
 		days []func(*measured)
 		held string
@@ -107,6 +109,9 @@ func TestALastingChangeIsAcceptedAndNoBrokenDay(t *testing.T) {
 		"no positives":          {[]func(*measured){none, none, none}, "0! 1! 2!"},
 		"hardly any positives":  {[]func(*measured){rate(0.01), rate(0.01), rate(0.01)}, "0! 1! 2!"},
 		"scrambled labels":      {[]func(*measured){scrambled, scrambled, scrambled}, "0! 1! 2!"},
+		"a day of other causes": {[]func(*measured){otherCauses, usual}, "0"},
+		"another label":         {[]func(*measured){otherCauses, otherCauses, otherCauses}, "0! 1! 2!"},
+		"inverted labels":       {[]func(*measured){inverted, usual}, "0!"},
 		"every record repeated": {[]func(*measured){twice, twice, twice}, "0! 1! 2!"},
 	} {
 		if got := walked(false, c.days...); got != c.held {

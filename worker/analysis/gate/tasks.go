@@ -192,15 +192,15 @@ func (c checks) sharesFar(a, b report.Estimate, shares int) bool {
 func (c checks) quality(m *measured, h history) {
 	recent := len(h.files)
 	h = c.withInputsOf(m, h)
-	lacksInputs := len(h.files) < recent
+	excusable := c.onlyDamage || len(h.files) < recent
 	m.unprepared = recent > 0 && len(h.files) == 0
 	if len(m.Tasks) == 0 {
-		h.explained = lacksInputs && m.dependent[""]
+		h.explained = excusable && m.dependent[""]
 		c.auc(m, h, "AUC")
 	}
 	for _, t := range m.Tasks {
 		c.task = t.Task
-		h.explained = lacksInputs && m.dependent[t.Task]
+		h.explained = excusable && m.dependent[t.Task]
 		one, compared := only(t.Task, m.FileStats), false
 		for _, metric := range slices.Sorted(maps.Keys(t.Metrics)) {
 			files := 0.0

@@ -7,8 +7,7 @@ const (
 	window = 14
 	// sigmas is how many standard errors a difference must exceed. Chance does that once in 30,000 checks.
 	sigmas = 4
-	// dependentSigmas is lower, because small days need the power. Labels that are scrambled on the very day on which the model
-	// lacks an input then pass about once in 200 times.
+	// dependentSigmas is lower, because small days need the power. Scrambled labels then seem to depend on a field about once in 200 times.
 	dependentSigmas = 2.5
 	// lostRatio is the factor by which a share of the labels changes if they are damaged.
 	lostRatio = 10

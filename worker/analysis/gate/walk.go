@@ -56,6 +56,12 @@ func (w *walk) extendRow(m *measured) (accepted []*measured) {
 		return nil
 	}
 	accepted, w.row = w.row, nil
+	if m.hasFailed(job.CheckFileAUC) { // a model that is left guessing for so long has met the labels of another column
+		for _, p := range accepted {
+			p.plausible = false
+		}
+		return nil
+	}
 	if m.hasFailed(job.CheckLabelRate) {
 		w.shift = job.LabelShift{Time: w.reference.endBefore(accepted[0].Oldest), Before: w.reference.meanLabel(0)}
 	}
