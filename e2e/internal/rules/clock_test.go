@@ -41,6 +41,7 @@ var wallClock = map[string]string{
 
 	"ps/checkpoint/verify.go":                   "when a file was written, which is only compared for equality",
 	"coordinator/publish/successor.go":          "when a job began, to tell whether another was published meanwhile; a wrong clock can misjudge that, but alters no model",
+	"coordinator/internal/chain/decide.go":      "whether learned dates lie in the future; a wrong clock can give a nightly run status 65, but alters no model",
 	"ps/replica/entry.go":                       "raft's note of when an entry was appended, for metrics; unchanged in the log",
 	"ps/replica/entrywire.go":                   "likewise, on its way",
 	"ps/server.go":                              "a number that tells processes of a server apart; a smaller one waits until the other has fallen silent",
