@@ -3,10 +3,10 @@
 import http.client
 import json
 import os
+import re
 import shlex
-import socket
 import subprocess
-import time
+import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -17,21 +17,6 @@ import numpy as np
 import pandas as pd
 from programs import call
 from suite import ALL, Places, read
-
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        return int(free.getsockname()[1])
-
-
-def answers(connection: http.client.HTTPConnection) -> bool:
-    try:
-        connection.request("GET", "/v2/health/ready")
-        connection.getresponse().read()
-    except OSError:
-        connection.close()
-        return False
-    return True
 
 
 @dataclass
@@ -70,16 +55,17 @@ class Shell:
 
     @contextmanager
     def serving(self, flags: str) -> Iterator[Server]:
-        port = free_port()
-        command = [self.places.fathom, "serve", f"--listen=127.0.0.1:{port}", "--grpc=127.0.0.1:0", *shlex.split(flags)]
-        with subprocess.Popen(command, cwd=self.work, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        command = [self.places.fathom, "serve", "--listen=127.0.0.1:0", "--grpc=127.0.0.1:0", *shlex.split(flags)]
+        with (
+            tempfile.TemporaryFile("w+") as log,
+            subprocess.Popen(command, cwd=self.work, stdout=subprocess.PIPE, stderr=log, text=True) as process,
+        ):
             try:
-                connection = http.client.HTTPConnection("127.0.0.1", port)
-                while not answers(connection):
-                    if process.poll() is not None:
-                        raise SystemExit(f"fathom serve {flags} failed")
-                    time.sleep(0.1)
-                yield Server(process.pid, connection)
+                ready = re.search(r" http=(\S+)", process.stdout.readline() if process.stdout else "")
+                if not ready:
+                    log.seek(0)
+                    raise SystemExit(f"fathom serve {flags} failed:\n{log.read()}")
+                yield Server(process.pid, http.client.HTTPConnection(ready[1]))
             finally:
                 process.terminate()
 

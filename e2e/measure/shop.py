@@ -1,5 +1,6 @@
 """The table of docs/shop.md: what filters, events and a large catalog cost a server."""
 
+import socket
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -9,7 +10,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 from programs import Result
-from shell import Server, Shell, free_port
+from shell import Server, Shell
 from suite import ROOT
 
 ITEMS, LARGE, USERS, EVENTS, REPEATS = 100_000, 1_000_000, 12_000, 300_000, 5
@@ -69,7 +70,8 @@ def milliseconds_until(holds: Callable[[], bool], pause: float) -> float:
 
 
 def sharing(sh: Shell) -> Result:
-    port = free_port()
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
     tools = subprocess.check_output([ROOT / ".ci/tools", "valkey"], text=True).strip()
     flags = f"--model run --events-redis redis://127.0.0.1:{port} --events shared --events-flush 1h"
     command = [f"{tools}/bin/valkey-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""]

@@ -6,8 +6,8 @@ import io
 import json
 import os
 import pathlib
+import re
 import shutil
-import socket
 import subprocess
 import time
 import urllib.error
@@ -127,9 +127,6 @@ def until(condition):
 
 @contextlib.contextmanager
 def server(*flags):
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        address = f"127.0.0.1:{free.getsockname()[1]}"
-
     def post(route, body):
         try:
             answer = json.load(urllib.request.urlopen(f"http://{address}/v1/{route}", json.dumps(body).encode()))
@@ -137,8 +134,10 @@ def server(*flags):
         except urllib.error.HTTPError as refusal:
             return json.load(refusal)
 
-    with subprocess.Popen([os.environ["FATHOM"], "serve", "--listen", address, "--grpc", "127.0.0.1:0", *flags]) as process:
+    command = [os.environ["FATHOM"], "serve", "--listen=127.0.0.1:0", "--grpc=127.0.0.1:0", *flags]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
+            address = re.search(r" http=(\S+)", process.stdout.readline())[1]
             until(lambda: post("recommend", {}))
             yield post
         finally:

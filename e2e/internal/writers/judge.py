@@ -2,10 +2,9 @@
 
 import json
 import os
-import socket
+import re
 import subprocess
 import tempfile
-import time
 import urllib.request
 from pathlib import Path
 
@@ -76,18 +75,11 @@ def night(table, workdir, *flags):
 
 def served(store, records):
     """Returns the scores that a server of the store gives to some records."""
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        address = free.getsockname()
-    command = [os.environ["FATHOM"], "serve", "--model", store, f"--listen=127.0.0.1:{address[1]}", "--grpc=127.0.0.1:0"]
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as server:
+    command = [os.environ["FATHOM"], "serve", "--model", store, "--listen=127.0.0.1:0", "--grpc=127.0.0.1:0", "--log-level=error"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
         try:
-            request = urllib.request.Request(f"http://127.0.0.1:{address[1]}/v1/predict", json.dumps({"instances": records}).encode())
-            for _ in range(300):
-                try:
-                    return json.load(urllib.request.urlopen(request))["predictions"]
-                except OSError as error:
-                    last = error
-                    time.sleep(0.1)
-            raise last
+            address = re.search(r" http=(\S+)", server.stdout.readline())[1]
+            request = urllib.request.Request(f"http://{address}/v1/predict", json.dumps({"instances": records}).encode())
+            return json.load(urllib.request.urlopen(request))["predictions"]
         finally:
             server.terminate()
