@@ -57,6 +57,15 @@ func (d delayedTable) must(err error) {
 	}
 }
 
+// trainedIn counts the records of the run in a working directory.
+func (d delayedTable) trainedIn(dir string) int {
+	var result struct{ Splits struct{ Train, Valid int } }
+	text, err := os.ReadFile(dir + "/result.json")
+	d.must(err)
+	d.must(json.Unmarshal(text, &result))
+	return result.Splits.Train + result.Splits.Valid
+}
+
 func TestLateLabelsAreFoundInRewrittenPartitionsAndChecked(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
@@ -67,11 +76,7 @@ func TestLateLabelsAreFoundInRewrittenPartitionsAndChecked(t *testing.T) {
 	update := func(status, from, today int) (said string, records int) {
 		dir := fmt.Sprint(work, "/", today)
 		_, said = process.CLI(t, status, "run", table.export(today-2, today), "--from", fmt.Sprint(work, "/", from), "--workdir", dir, "--fail-on-gate")
-		var result struct{ Splits struct{ Train, Valid int } }
-		text, err := os.ReadFile(dir + "/result.json")
-		table.must(err)
-		table.must(json.Unmarshal(text, &result))
-		return said, result.Splits.Train + result.Splits.Valid
+		return said, table.trainedIn(dir)
 	}
 	if _, records := update(0, 8, 9); records != delayedRecords {
 		t.Errorf("the update has %d records, want those of the day that has matured", records)
@@ -82,6 +87,20 @@ func TestLateLabelsAreFoundInRewrittenPartitionsAndChecked(t *testing.T) {
 	table.must(os.RemoveAll(table.folder + "/dt=2026-03-08"))
 	if said, records := update(0, 9, 11); records != delayedRecords || !strings.Contains(said, "the file is gone") {
 		t.Errorf("without that day, the update has %d records and says: %s", records, said)
+	}
+}
+
+func TestDaysWaitForTheirLabelsAfterAWrongDate(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	work := t.TempDir()
+	table := delayedTable{t: t, folder: work + "/table"}
+	table.export(1, 12)
+	process.CLI(t, 0, "run", table.folder+"/dt=2026-03-0*/*", "--label", "bought", "--label-delay", "2", "--set", "train.epochs=2", "--workdir", work+"/first")
+	process.CLI(t, 0, "run", table.export(25, 25), "--from", work+"/first", "--workdir", work+"/wrong")
+	process.CLI(t, 0, "run", table.folder+"/dt=2026-03-1*/*", "--from", work+"/wrong", "--workdir", work+"/real")
+	if records := table.trainedIn(work + "/real"); records != delayedRecords {
+		t.Errorf("the update with 10 to 12 March has %d records, want only those of the first day", records)
 	}
 }
 

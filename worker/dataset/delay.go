@@ -16,6 +16,9 @@ import (
 // delayedFilesMax is how many of the last files of a split are searched for young records, besides those with dates for folders.
 const delayedFilesMax = 10_000
 
+// marginDays allows for time zones, and for folders that go by the day of delivery.
+const marginDays = 2
+
 // timedFile is a file with the Unix times that its records span.
 type timedFile struct {
 	// name is for a job, and location tells whether two names mean the same file.
@@ -41,8 +44,7 @@ func timedFiles(ctx context.Context, d job.Data, patterns []string) (all []timed
 	for _, f := range named {
 		newest = max(newest, job.FolderSpan(f.name).Newest)
 	}
-	const margin = 2 // days, for time zones and for folders that go by the day of delivery
-	young := newest - int64((d.LabelDelay.Days+margin)*24*60*60)
+	young := newest - int64((d.LabelDelay.Days+marginDays)*24*60*60)
 	for i, f := range named {
 		folder := job.FolderSpan(f.name)
 		if folder.Dated() && folder.Newest < young {
@@ -131,6 +133,7 @@ func findWindow(ctx context.Context, d job.Data) (job.DelayWindow, error) {
 		earlier = nil
 		w.Late = nil
 	}
+	w.Until = max(w.From, beforePause(w.Until, slices.Concat(earlier, files, held)))
 	w.Earlier = nil
 	for i, f := range slices.Concat(earlier, files) {
 		if i < len(earlier) {
@@ -142,6 +145,21 @@ func findWindow(ctx context.Context, d job.Data) (job.DelayWindow, error) {
 		}
 	}
 	return w, nil
+}
+
+// beforePause moves the end of a window back to the last records, if a pause lies before it. The files after the pause may have
+// a wrong date, and the real days would then count as late ones, which are trained on without their labels.
+func beforePause(until int64, files []timedFile) int64 {
+	var last int64
+	for _, f := range files {
+		if f.oldest < until {
+			last = max(last, f.newest)
+		}
+	}
+	if last == 0 || until-last <= marginDays*24*60*60 {
+		return until
+	}
+	return last + 1
 }
 
 // exportedAgain reports whether some files are a new export of all waiting ones: they have their days, and lie in another table.
