@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import re
+import select
 import shutil
 import subprocess
 import time
@@ -137,6 +138,7 @@ def server(*flags):
     command = [os.environ["FATHOM"], "serve", "--listen=127.0.0.1:0", "--grpc=127.0.0.1:0", *flags]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
+            assert select.select([process.stdout], [], [], 120)[0], "the server is not ready after 120 s"
             address = re.search(r" http=(\S+)", process.stdout.readline())[1]
             until(lambda: post("recommend", {}))
             yield post

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import select
 import subprocess
 import tempfile
 import urllib.request
@@ -78,6 +79,7 @@ def served(store, records):
     command = [os.environ["FATHOM"], "serve", "--model", store, "--listen=127.0.0.1:0", "--grpc=127.0.0.1:0", "--log-level=error"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
         try:
+            assert select.select([server.stdout], [], [], 30)[0], "the server is not ready after 30 s"
             address = re.search(r" http=(\S+)", server.stdout.readline())[1]
             request = urllib.request.Request(f"http://{address}/v1/predict", json.dumps({"instances": records}).encode())
             return json.load(urllib.request.urlopen(request))["predictions"]
