@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
@@ -14,9 +15,9 @@ import (
 // updates that is exponential smoothing of the errors, which needs no earlier records.
 
 const (
-	// dayWeight is how many times as much a day's labels count as the earlier level. It must not be small: the level is set on learned
-	// records, which score a little higher than the next day's, and whatever is kept of that error adds up from night to night.
-	dayWeight = 2
+	// dayKeeps is the share of the earlier level's error that each day of an update leaves. It must not be large: the level is set on
+	// learned records, which score a little higher than the next day's, and whatever is kept of that error adds up from night to night.
+	dayKeeps = 1.0 / 3
 	// levelLabels is the number of records with the rarer label at which a day's rate is about as uncertain as its level. Such a
 	// day moves the offset half of the way. An update that is not smoothed sets the level exactly from there on, and else keeps that
 	// of its output bias.
@@ -56,7 +57,7 @@ func outputsOf(r eval.Result) []eval.Result {
 // after returns the smoothing with what it keeps of the earlier model's errors.
 func (s smoothing) after(served eval.Result) *smoothing {
 	for _, r := range outputsOf(served) {
-		s.Kept = append(s.Kept, (r.MeanScore-r.MeanLabel)/(1+float64(dayWeight*s.Days)))
+		s.Kept = append(s.Kept, (r.MeanScore-r.MeanLabel)*kernel.Pow(dayKeeps, s.Days))
 	}
 	return &s
 }

@@ -16,7 +16,7 @@ func TestOneDayMovesTheLevelOnlyPartly(t *testing.T) {
 		want   float64
 	}{
 		{"a busy day", 1, eval.Result{Samples: 1e6, MeanScore: 0.2, MeanLabel: 0.26}, 0.24},
-		{"a week", 7, eval.Result{Samples: 1e6, MeanScore: 0.2, MeanLabel: 0.26}, 0.256},
+		{"a week", 7, eval.Result{Samples: 1e6, MeanScore: 0.2, MeanLabel: 0.26}, 0.26},
 		{"40 negatives", 1, eval.Result{Samples: 400, MeanScore: 0.84, MeanLabel: 0.9}, 0.86},
 		{"three records", 1, eval.Result{Samples: 3, MeanScore: 0.2, MeanLabel: 2.0 / 3}, 0.2076},
 		{"no positive", 1, eval.Result{Samples: 30, MeanScore: 0.2}, 0.2},
@@ -26,6 +26,19 @@ func TestOneDayMovesTheLevelOnlyPartly(t *testing.T) {
 		got := smoothing{Days: c.days}.after(c.served).wanted(0, c.served) // as if training had changed nothing
 		if !(math.Abs(got-c.want) < 0.001) {
 			t.Errorf("after %s the level is %.4f, want %v", c.name, got, c.want)
+		}
+	}
+}
+
+// The first days of a lasting change are held back, and then come in one update. That must not leave more of the old level.
+func TestDaysTogetherMoveTheLevelAsFarAsOneByOne(t *testing.T) {
+	halved := eval.Result{Samples: 1e9, MeanScore: 0.2, MeanLabel: 0.1}
+	nightly := halved
+	for days := 1.0; days <= 7; days++ {
+		nightly.MeanScore = smoothing{Days: 1}.after(nightly).wanted(0, nightly)
+		together := smoothing{Days: days}.after(halved).wanted(0, halved)
+		if math.Abs(together-nightly.MeanScore) > 1e-6 {
+			t.Errorf("%v days give the level %.4f together, and %.4f one by one", days, together, nightly.MeanScore)
 		}
 	}
 }
