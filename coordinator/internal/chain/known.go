@@ -17,6 +17,8 @@ type known struct {
 	newest, matured int64
 	// oldest is the earliest end of a learned file that is still there, or 0.
 	oldest int64
+	// changed is when the last lasting change began, or 0.
+	changed int64
 	// spans are those of the learned periods up to newest.
 	spans []job.Span
 	// gone are the periods of the learned files that are no longer as they were.
@@ -69,6 +71,9 @@ func (c Chain) known(t Table) *known {
 	}
 	for i := range c {
 		k.addResting(&c[i])
+		if c[i].State == Trained && c[i].Retook != "" {
+			k.changed = min(spanOf(c[i].Files).Oldest, k.newest)
+		}
 	}
 	return k
 }
@@ -142,12 +147,12 @@ func (k *known) restingOf(f File, at place) *gonePeriod {
 	return nil
 }
 
-// old reports whether the model has learned too much after some records for them to give an update. A pause does not count, so
-// neither does the distance to a few days with a wrong date.
+// old reports whether the model has learned a lasting change after some records, or too many days, for them to give an update.
+// A pause does not count, so neither does the distance to a few days with a wrong date.
 func (k *known) old(s job.Span) bool {
 	var later int64
 	for _, learned := range k.spans {
 		later += max(0, min(learned.Newest-s.Newest, max(learned.Seconds()+1, daySeconds)))
 	}
-	return s.Dated() && later > max(lateSeconds, s.Seconds()/16)
+	return s.Dated() && (s.Newest < k.changed || later > max(lateSeconds, s.Seconds()/16))
 }
