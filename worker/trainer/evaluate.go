@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -218,4 +220,19 @@ func (t *Trainer) pullToScore(ctx context.Context, s *slot, version uint64, dens
 	t.weigh(s)
 	t.keep(s)
 	return nil
+}
+
+// scorePieces is gather and score for a separate model, with a piece for each thread at a time.
+func (t *Trainer) scorePieces(s *slot, head *model.Head) {
+	t.lines.load(s)
+	t.logits = t.logits[:0]
+	size := min(evalRows, t.separate.PieceSamples()*gemm.Threads())
+	for lo := 0; lo < s.data.N; lo += size {
+		n := min(size, s.data.N-lo)
+		t.input = t.plan.Room(t.input, embedding.Samples{N: n})
+		span{t.lines, t.input, lo, n}.gather(t.lines.parts(n * s.data.Fields))
+		in := model.Input{N: n, Columns: t.input, Dense: s.data.DenseOf(lo, lo+n)}
+		t.logits = append(t.logits, t.net.Forward(s.dense.values, in)...)
+	}
+	t.probs = head.Predict(t.probs, t.logits)
 }
