@@ -2,11 +2,8 @@ package dataset
 
 import (
 	"context"
-	"runtime"
-	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // TrainOnHeldOut makes the records of a job's final stage the training split, for good. Nothing may be read meanwhile.
@@ -23,16 +20,7 @@ func (s *Set) ReadFinalStageAhead(ctx context.Context, j *job.Job) error {
 	if err := s.TrainOnHeldOut(ctx, j); err != nil || s.final == nil || s.final.Rows() > s.windowRows || s.final.bytes > s.cache.capacity {
 		return err
 	}
-	units := slices.SortedStableFunc(slices.Values(s.final.units), func(a, b *unit) int { return a.number - b.number })
-	threads := runtime.GOMAXPROCS(0)
-	_, err := parallel.Map(threads, threads, func(i int) (none struct{}, _ error) {
-		for _, u := range units[i*len(units)/threads : (i+1)*len(units)/threads] {
-			if _, err := s.cache.get(ctx, u); err != nil {
-				return none, err
-			}
-		}
-		return none, nil
-	})
+	_, err := s.cache.getAll(ctx, s.final.units)
 	return err
 }
 

@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -9,9 +10,9 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
+// The test sets the number of threads, so it runs alone.
 func TestHeldOutRecordsAreDecodedSparingly(t *testing.T) {
-	t.Parallel()
-	const units, parts = 40, 4
+	const units = 40
 	text := "label,a,b\n" + lines(units*source.BlockRows, func(i int) string { return fmt.Sprintf("%d,%d,x\n", uint32(i*2654435761)>>31, i) })
 	d := filesOf(t, "csv", map[string]string{"train.csv": text})
 	d.Holdout = &job.Holdout{Valid: 0.1, Test: 0.1}
@@ -20,6 +21,38 @@ func TestHeldOutRecordsAreDecodedSparingly(t *testing.T) {
 	if err != nil || len(want) != marksEach {
 		t.Fatalf("the marks are %v: %v", want, err)
 	}
+	for _, threads := range []int{1, 3, 12, 16, 64} {
+		t.Run(fmt.Sprintf("%d threads", threads), func(t *testing.T) {
+			defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(threads))
+			checkSparingDecoding(t, d, alone, want, units)
+			checkFirstReadOfFinalStage(t, d, units)
+		})
+	}
+}
+
+// checkFirstReadOfFinalStage reads the held-out records without having read them ahead.
+func checkFirstReadOfFinalStage(t *testing.T, d job.Data, units int64) {
+	s, err := openShared(t, d, 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	j := &job.Job{Spec: job.Spec{Data: d, Train: job.Train{FinalStage: &job.FinalStage{}}}}
+	if err := s.TrainOnHeldOut(t.Context(), j); err != nil {
+		t.Fatal(err)
+	}
+	s.windowRows = s.final.Rows()
+	if err := s.final.ReadEpoch(t.Context(), new(Batch), 1, 0, 0, s.final.Rows()); err != nil {
+		t.Fatal(err)
+	}
+	if decoded := s.cache.misses.Load(); decoded != units {
+		t.Errorf("%d units are decoded for an epoch of the final stage, want %d", decoded, units)
+	}
+}
+
+// checkSparingDecoding reads the marks, the held-out splits and the final stage of a shared set.
+func checkSparingDecoding(t *testing.T, d job.Data, alone *Set, want []string, units int64) {
+	const parts = 4
 	s, err := openShared(t, d, 2)
 	if err != nil {
 		t.Fatal(err)

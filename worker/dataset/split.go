@@ -3,12 +3,9 @@ package dataset
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 	"sort"
 	"sync"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/order"
@@ -227,21 +224,18 @@ func (g *gather) fetch(ctx context.Context, p *Split, order *order.Shuffle) erro
 
 // decode is the part of fetch that is needed when blocks are absent.
 func (g *gather) decode(ctx context.Context, p *Split, order *order.Shuffle) error {
-	e, ctx := errgroup.WithContext(ctx)
-	// In runs in the order of the files, so that readers go on where they are, and siblings follow each other.
-	unit := func(i int32) *unit { return p.units[order.Units[g.first+int(i)]] }
-	slices.SortFunc(g.absent, func(a, b int32) int { return unit(a).number - unit(b).number })
-	for run := range slices.Chunk(g.absent, (len(g.absent)-1)/runtime.GOMAXPROCS(0)+1) {
-		e.Go(func() (err error) {
-			for _, i := range run {
-				if g.blocks[i], err = p.set.cache.get(ctx, unit(i)); err != nil {
-					break
-				}
-			}
-			return err
-		})
+	units := make([]*unit, len(g.absent))
+	for i, at := range g.absent {
+		units[i] = p.units[order.Units[g.first+int(at)]]
 	}
-	return e.Wait()
+	blocks, err := p.set.cache.getAll(ctx, units)
+	if err != nil {
+		return err
+	}
+	for i, at := range g.absent {
+		g.blocks[at] = blocks[i]
+	}
+	return nil
 }
 
 // fill appends the rows to an empty batch.
