@@ -53,6 +53,8 @@ type Config struct {
 	Errands func(context.Context, *proto.Errand) error
 	// StandIn is nil, except in the timed simulation.
 	StandIn trainer.StandIn
+	// Hold is nil, except in tests. It is called before every step, and with step 0 before every order and errand, and may wait.
+	Hold func(ctx context.Context, step uint64) error
 }
 
 // dialOptions are those of the connections to processes of the role.
