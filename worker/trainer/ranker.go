@@ -56,6 +56,13 @@ func newRanker(j *job.Job, items *dataset.Items, towers func(*dataset.Batch) ([]
 	return r, nil
 }
 
+// twin returns a ranker for another goroutine. They share the vectors of the items.
+func (r *ranker) twin() *ranker {
+	twin := *r
+	twin.users, twin.scores, twin.ranks = nil, nil, nil
+	return &twin
+}
+
 // standing is what is known of the place of a record's item.
 type standing struct {
 	model.Ranks

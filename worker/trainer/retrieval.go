@@ -117,18 +117,25 @@ func (s *Scorer) ItemVectors(ctx context.Context, items *dataset.Items) ([]float
 }
 
 // Measured returns what model.Head.Measure takes: the predictions, or for a retrieval task the ranks.
-func (s *Scorer) Measured(ctx context.Context, b *dataset.Batch) (_ []float32, err error) {
+func (s *Scorer) Measured(ctx context.Context, b *dataset.Batch) ([]float32, error) {
+	r := &dataset.Records{Batch: *b}
 	if s.t.head.Retrieval == nil {
-		return s.Score(ctx, &dataset.Records{Batch: *b})
+		return s.Score(ctx, r)
 	}
-	if s.t.ranker == nil || s.t.ranker.Items != b.Items {
-		if s.t.ranker, err = newRanker(s.t.cfg.Job, b.Items, s.onBatches(ctx)); err != nil {
-			return nil, err
-		}
+	if err := s.prepareRanker(ctx, b.Items); err != nil {
+		return nil, err
 	}
-	vectors, err := s.onBatches(ctx)(b)
+	vectors, err := s.Towers(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	return s.t.ranker.rank(vectors, b), nil
+}
+
+// prepareRanker computes the vectors of a catalog, unless it is that of the last call.
+func (s *Scorer) prepareRanker(ctx context.Context, items *dataset.Items) (err error) {
+	if s.t.ranker == nil || s.t.ranker.Items != items {
+		s.t.ranker, err = newRanker(s.t.cfg.Job, items, s.onBatches(ctx))
+	}
+	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -13,10 +14,15 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// Scorer scores samples with an exported model or an ensemble, with the bits of Predict. It is for one goroutine.
+// Scorer scores samples with an exported model or an ensemble, with the bits of Predict. It is for one goroutine,
+// but its methods for many pieces use all cores.
 type Scorer struct {
 	t *Trainer
 	s slot
+	// dense and packed are the arguments of NewScorer, and twins has the Scorer of each thread (scorers.go).
+	dense  [][]float32
+	packed model.Weights
+	twins  []*Scorer
 	// others are the further members of an ensemble.
 	others []*Scorer
 	sums   []float64
@@ -38,7 +44,7 @@ func NewScorer(j *job.Job, w Weights, dense [][]float32, packed model.Weights) (
 	if packed != nil {
 		model.OnlyScores(t.net, dense, packed)
 	}
-	s := &Scorer{t: t, s: slot{dense: &denseSet{values: dense}}}
+	s := &Scorer{t: t, s: slot{dense: &denseSet{values: dense}}, dense: dense, packed: packed}
 	t.makeRoom(&s.s)
 	return s, nil
 }
@@ -124,6 +130,9 @@ func (s *Scorer) Scan(ctx context.Context, data *dataset.Split, lo, hi int64, f 
 func (s *Scorer) gather(ctx context.Context, r *dataset.Records) error {
 	s.s.statistics.read = s.s.samples() // expand writes there, which must not be the memory of earlier records
 	s.s.data, s.s.shared, s.s.context = r.Batch, r.Shared, r.Context
+	if s.t.lines == nil && s.t.plain && !s.serves() {
+		s.s.data.Keys = slices.Clip(r.Keys) // find appends to them, and others may score the same batch meanwhile
+	}
 	if len(s.t.ofInput) > 0 { // they change the values of single samples
 		s.s.shared, s.s.context = 0, nil
 	}
@@ -152,6 +161,12 @@ type Filler interface {
 	Fill(columns [][]float32, keys []shard.Key, fields, shared int, precision string) bool
 }
 
+// serves reports whether the weights are the tables of an inference server.
+func (s *Scorer) serves() bool {
+	_, is := s.t.cfg.Weights.(Filler)
+	return is
+}
+
 // fill leaves the model's input to the weights, if that is nothing but rows as they are.
 func (s *Scorer) fill(r *dataset.Records) bool {
 	t, entries := s.t, r.N*r.Fields
@@ -170,7 +185,7 @@ func (s *Scorer) fill(r *dataset.Records) bool {
 // rows twice.
 func (s *Scorer) find(r *dataset.Records) {
 	// Events repeat too often for that, and only the tables of a server find a row so cheaply.
-	if _, serves := s.t.cfg.Weights.(Filler); !serves || s.t.plan.HasSequences() {
+	if !s.serves() || s.t.plan.HasSequences() {
 		s.t.find(&s.s)
 		return
 	}

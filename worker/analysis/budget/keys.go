@@ -98,7 +98,7 @@ func (m *full) judgedKeys(ctx context.Context) ([][]shard.Key, error) {
 	}
 	all := make(recorder, len(m.net.Sources))
 	// Scoring may read more than the records, such as a catalog. That is the same for all pieces of a split.
-	if _, err := probe.Predictions(ctx, m.Job, all, m.Dense, pieces[0], pieces[len(pieces)-1]); err != nil {
+	if _, err := probe.Predictions(ctx, m.Job, probe.NewRows(all, len(all)), m.Dense, pieces[0], pieces[len(pieces)-1]); err != nil {
 		return nil, err
 	}
 	var seen embedding.Samples

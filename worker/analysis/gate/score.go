@@ -75,13 +75,13 @@ func (e *examination) score(ctx context.Context, m *model, sample *probe.Records
 	if err != nil {
 		return nil, fault.Input(err)
 	}
-	var predictions, labels, weights []float32
+	predictions, err := scorer.MeasuredAll(ctx, sample.Pieces)
+	if err != nil {
+		return nil, cmp.Or(ctx.Err(), fault.Input(err)) // a score is not a number
+	}
+	var labels, weights []float32
 	for _, b := range sample.Pieces {
-		some, err := scorer.Measured(ctx, b)
-		if err != nil {
-			return nil, cmp.Or(ctx.Err(), fault.Input(err)) // a score is not a number
-		}
-		predictions, labels, weights = append(predictions, some...), append(labels, b.Truth(0, b.N)...), append(weights, b.Samples...)
+		labels, weights = append(labels, b.Truth(0, b.N)...), append(weights, b.Samples...)
 	}
 	head := e.Job.Head()
 	if head.Retrieval != nil || head.Plain && m.Job.Head().Plain {

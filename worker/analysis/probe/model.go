@@ -7,7 +7,6 @@ import (
 	"context"
 	"runtime"
 	"slices"
-	"sync"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/gemm"
@@ -45,22 +44,20 @@ func Open(a *export.Artifact, j *job.Job) (*Model, error) {
 }
 
 // Importances measures permutation importance: for each of n features it scores the records in which that one is shuffled, and
-// returns what judge makes of the score. rows are the model's, and atOnce goroutines read them.
+// returns what judge makes of the score. rows are the model's, and atOnce features are measured at a time.
 func Importances[T any](ctx context.Context, m *Model, rows trainer.Weights, n, atOnce int, shuffled func(int) []*dataset.Batch, judge func(int, *Score) T) ([]T, error) {
-	var idle sync.Pool // of scorers, with their buffers and packed weights
-	return parallel.Map(n, atOnce, func(i int) (none T, err error) {
-		scorer, ok := idle.Get().(*trainer.Scorer)
-		if !ok {
-			if scorer, err = trainer.NewScorer(m.Job, rows, m.Dense, model.Weights{}); err != nil {
-				return none, err
+	all, scorers := make([]T, n), make([]*trainer.Scorer, max(1, atOnce))
+	return all, parallel.InOrder(ctx, n, atOnce, func(ctx context.Context, thread, i int, _ *struct{}) (err error) {
+		if scorers[thread] == nil {
+			if scorers[thread], err = trainer.NewScorer(m.Job, rows, m.Dense, model.Weights{}); err != nil {
+				return err
 			}
 		}
-		defer idle.Put(scorer)
-		after, err := scoreBy(ctx, scorer, m.Job, shuffled(i))
-		if err != nil {
-			return none, err
+		after, err := scoreBy(ctx, scorers[thread], m.Job, shuffled(i))
+		if err == nil {
+			all[i] = judge(i, after)
 		}
-		return judge(i, after), nil
+		return err
 	})
 }
 

@@ -32,7 +32,8 @@ type Score struct {
 	part func(i, parts int) eval.Result
 }
 
-// ScoreOf scores records with the rows of a model and dense tensors.
+// ScoreOf scores records with the rows of a model and dense tensors. The batches are scored side by side, so rows must allow
+// several pulls at a time.
 func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]float32, records []*dataset.Batch) (*Score, error) {
 	scorer, err := trainer.NewScorer(j, rows, dense, model.Weights{})
 	if err != nil {
@@ -48,29 +49,22 @@ func Towers(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]flo
 }
 
 // Predictions returns those that ScoreOf measures, record after record.
-func Predictions(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]float32, records ...*dataset.Batch) (all []float32, err error) {
+func Predictions(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]float32, records ...*dataset.Batch) ([]float32, error) {
 	scorer, err := trainer.NewScorer(j, rows, dense, model.Weights{})
 	if err != nil {
 		return nil, err
 	}
-	for _, b := range records {
-		some, err := scorer.Measured(ctx, b)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, some...)
-	}
-	return all, nil
+	return scorer.MeasuredAll(ctx, records)
 }
 
 func scoreBy(ctx context.Context, scorer *trainer.Scorer, j *job.Job, records []*dataset.Batch) (*Score, error) {
-	var scores, labels, weights []float32
+	scores, err := scorer.MeasuredAll(ctx, records)
+	if err != nil {
+		return nil, err
+	}
+	var labels, weights []float32
 	for _, b := range records {
-		some, err := scorer.Measured(ctx, b)
-		if err != nil {
-			return nil, err
-		}
-		scores, labels, weights = append(scores, some...), append(labels, b.Truth(0, b.N)...), append(weights, b.Samples...)
+		labels, weights = append(labels, b.Truth(0, b.N)...), append(weights, b.Samples...)
 	}
 	return NewScore(j.Head(), scores, labels, weights...), nil
 }
