@@ -10,7 +10,7 @@ import (
 )
 
 // release is the number that docs/upgrading.md has for this source. Between releases, it is that of the next one with "-dev".
-const release = "0.8-dev"
+const release = "0.9-dev"
 
 func (a *app) newVersion() *cobra.Command {
 	var (
