@@ -13,8 +13,7 @@ import (
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
-// dayJob is a day of a chain: some 20 steps on data whose ids drift. The batches are large, because held workers
-// run for 20 ms at a time, and the job must not end in that time before the test has killed a process.
+// dayJob is a day of a chain: some 20 steps on data whose ids drift.
 const dayJob = `apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata:
@@ -22,9 +21,9 @@ metadata:
 spec:
   data:
     format: synthetic
-    synthetic: {train_rows: 327680, numeric: 2, categorical: 4, vocabulary: 2000, seed: 7}
+    synthetic: {train_rows: 10240, numeric: 2, categorical: 4, vocabulary: 2000, seed: 7}
   model: {name: fm, embedding_dim: 4}
-  train: {batch_size: 16384, lanes: 4, epochs: 1, optimizer: {name: adagrad, learning_rate: 0.05}}
+  train: {batch_size: 512, lanes: 4, epochs: 1, optimizer: {name: adagrad, learning_rate: 0.05}}
   checkpoint: {at_end: true}
 `
 

@@ -20,28 +20,15 @@ import (
 	"github.com/fathom-train/fathom/proto/identity"
 )
 
-// await waits until the job is in the phase, or beyond the step.
+// await returns when the workers begin their work in the phase, at the step or beyond it. They go on slowly, and
+// do not finish the training, until the test waits for the result.
 func (r *fathomRun) await(phase proto.Phase, step uint64) {
 	r.T.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	var last *proto.JobStatus
-	for {
-		select {
-		case <-r.Done:
-			r.T.Fatal("the run ended before the fault could be made")
-		case <-ctx.Done():
-			r.T.Fatalf("not in %s at step %d after %v, last %v", phase, step, limit, last)
-		case <-tick.C:
-		}
-		if s, err := r.status(ctx); err == nil {
-			if last = s; s.GetPhase() == phase && s.GetStep() >= step {
-				return
-			}
-		}
-	}
+	r.HeldWhen(fmt.Sprintf("the job is in %s at step %d", phase, step), limit, func(ctx context.Context) bool {
+		s, err := r.status(ctx)
+		return err == nil && s.GetPhase() == phase && s.GetStep() >= step
+	})
+	r.Gate.SlowUpTo(79)
 }
 
 func (r *fathomRun) status(ctx context.Context) (*proto.JobStatus, error) {
@@ -152,20 +139,20 @@ func TestFaultsChangeNothing(t *testing.T) {
 		r.pause(etcd...)
 	})
 	scenarios["the whole machine stands still"] = during(func(r *fathomRun) {
-		r.HeldPast(15, limit)
+		r.SlowBetween(15, 70, limit)
 		r.pause(append(r.Everyone(), r.Process.Child())...)
 	})
 	scenarios["a leader stands still, everything is killed, a byte of a log is flipped"] = during(func(r *fathomRun) {
-		victim, goOn := r.HeldPast(15, limit)
+		victim, _ := r.HeldPast(15, limit)
 		r.Signal(syscall.SIGSTOP, victim)
-		goOn()
+		r.Gate.StopAfter(35)
 		<-time.After(2 * time.Second) // the length of the fault
 		r.Signal(syscall.SIGCONT, victim)
 
 		r.HeldPast(35, limit)
 		r.Signal(syscall.SIGKILL, r.Everyone()...)
 
-		victim, goOn = r.HeldPast(50, limit)
+		victim, goOn := r.HeldPast(50, limit)
 		r.Signal(syscall.SIGSTOP, victim)
 		segments := files(r.T, victim, filepath.Join("wal", "*.wal"))
 		flipByte(r.T, segments[len(segments)-1])
@@ -187,7 +174,7 @@ func TestFaultsOfEveryRoleInEveryPhaseChangeNothing(t *testing.T) {
 	for name, fault := range faults {
 		scenarios[name] = during(fault)
 	}
-	// An evaluation must last until the test has seen it.
+	// An evaluation is long, so that a fault falls into it.
 	changeNothing(t, strings.Replace(smallJob, "valid_rows: 3000", "valid_rows: 100000", 1), scenarios)
 }
 
@@ -263,7 +250,7 @@ func fillDisk(t *testing.T, job string) *fathomRun {
 	}
 	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
 	r := startIn(t, filepath.Join(dir, "run"), nil, "run", job)
-	_, atFullSpeed := r.SlowPast(30, limit) // so that the job is not over before the disk is full
+	_, atFullSpeed := r.SlowBetween(30, 70, limit) // so that the job is not over before the disk is full
 	filler := filepath.Join(dir, "filler")
 	f, err := os.Create(filler)
 	if err != nil {

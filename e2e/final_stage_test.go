@@ -130,9 +130,8 @@ func TestKillsInTheFinalStageGiveTheSameModel(t *testing.T) {
 	want := start(t, nil, append(args, process.Alone...)...).Result(limit)
 	r := start(t, nil, append(args, "--workers", "2", "--ps", "3", "--shards", "2")...)
 	for i, role := range []string{"worker", "ps", "coordinator"} {
-		_, goOn := r.HeldPast(uint64(255+60*i), limit)
-		r.Signal(syscall.SIGKILL, r.Children(role)[0])
-		goOn()
+		r.HeldPast(uint64(255+60*i), limit)
+		r.Signal(syscall.SIGKILL, r.Child(role))
 	}
 	r.HeldPast(450, limit)
 	r.KillAll()

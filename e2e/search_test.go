@@ -46,15 +46,13 @@ func TestSearchFindsTheSameWinnerWhateverIsKilled(t *testing.T) {
 	}
 	r.HeldWithCheckpoint(50, limit)
 	again("--ps", "1", "--replicas", "1", "--shards", "2", "--workers", "1")
-	goOn := r.HeldLogged("generation=2 ", limit)
+	r.HeldLogged("generation=2 ", limit)
 	r.Signal(syscall.SIGKILL, r.Children("coordinator")[0], r.Children("worker")[0])
-	goOn()
 	r.HeldLogged("generation=4 ", limit)
 	again("--ps", "3", "--replicas", "3", "--shards", "3")
 	// Two epochs of 40 steps for the supernet, one version for the new tables.
-	leader, goOn := r.HeldPast(90, limit)
+	leader, _ := r.HeldPast(90, limit)
 	r.Signal(syscall.SIGKILL, leader)
-	goOn()
 	r.HeldPast(110, limit)
 	again("--ps", "2", "--replicas", "1", "--shards", "1")
 	got := r.Result(limit)
@@ -101,12 +99,10 @@ func TestClustersOfSamplesAreTheSameWhateverIsKilled(t *testing.T) {
 		}
 	}
 	r := start(t, nil, "run", job, "--set", "spec.checkpoint.every_steps=20")
-	leader, goOn := r.HeldPast(30, limit)
+	leader, _ := r.HeldPast(30, limit)
 	r.Signal(syscall.SIGKILL, leader)
-	goOn()
-	goOn = r.HeldLogged("generation is scored", limit)
+	r.HeldLogged("generation is scored", limit)
 	r.Signal(syscall.SIGKILL, r.Children("coordinator")[0], r.Children("worker")[0])
-	goOn()
 	r.HeldPast(110, limit)
 	r.KillAll()
 	r = startIn(t, r.Workdir, nil, "run", "--from-checkpoint", "--ps", "2", "--replicas", "1", "--shards", "2", "--workers", "1")

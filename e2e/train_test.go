@@ -55,23 +55,22 @@ func TestSameModelWhateverTheClusterAndWhateverIsKilled(t *testing.T) {
 	t.Run("everyone killed in turn, a worker stopped", func(t *testing.T) {
 		t.Parallel()
 		r := start(t, nil, "run", job)
-		victim, goOn := r.HeldPast(15, limit)
+		victim, _ := r.HeldPast(15, limit)
 		r.Signal(syscall.SIGKILL, victim)
-		goOn()
 		for i, role := range []string{"worker", "coordinator"} {
-			_, goOn := r.HeldPast(uint64(25+10*i), limit)
-			r.Signal(syscall.SIGKILL, r.Children(role)[0])
-			goOn()
+			r.HeldPast(uint64(25+10*i), limit)
+			r.Signal(syscall.SIGKILL, r.Child(role))
 		}
 		r.HeldPast(45, limit)
 		r.Signal(syscall.SIGKILL, r.Children("worker")...) // the run starts others
-		_, goOn = r.HeldPast(50, limit)
-		victim, now := r.Children("worker")[0], r.Version()
-		goOn()
+		r.HeldPast(50, limit)
+		victim = r.Child("worker")
+		r.Gate.StopAfter(65)
+		r.LeaderPast(51, limit)
 		r.Signal(syscall.SIGSTOP, victim)
 		// Woken up with an old lane in its hands, but not before the others have
 		// gone on without it.
-		_, goOn = r.HeldPast(now+10, limit)
+		_, goOn := r.HeldPast(70, limit)
 		r.Signal(syscall.SIGCONT, victim)
 		goOn()
 		same(t, r)
@@ -87,9 +86,8 @@ func TestAsyncSurvivesKills(t *testing.T) {
 	t.Parallel()
 	job := writeFile(t, "small.yaml", smallJob)
 	r := start(t, nil, "run", job, "--set", "spec.train.mode=async", "--set", "spec.train.staleness=2", "--set", "spec.checkpoint.every_steps=10")
-	leader, goOn := r.HeldPast(20, limit)
+	leader, _ := r.HeldPast(20, limit)
 	r.Signal(syscall.SIGKILL, leader, r.Children("worker")[0])
-	goOn()
 	r.HeldWithCheckpoint(50, limit)
 	r.KillAll()
 	r = startIn(t, r.Workdir, nil, "run", "--from-checkpoint", "--shards", "3")
@@ -107,10 +105,9 @@ func TestSumsOverShardsWhateverIsKilled(t *testing.T) {
 		"--set", "spec.train.optimizer.granularity=field", "--set", "spec.embedding.tables=per_field"})
 	want := start(t, nil, append(run, process.Alone...)...).Result(limit)
 	r := start(t, nil, run...)
-	leader, goOn := r.HeldPast(30, limit)
+	leader, _ := r.HeldPast(30, limit)
 	r.Signal(syscall.SIGKILL, leader)
-	goOn()
-	_, goOn = r.HeldPast(55, limit)
+	_, goOn := r.HeldPast(55, limit)
 	r.Signal(syscall.SIGKILL, r.Children("worker")[0])
 	goOn()
 	if got := r.Result(limit); got.ModelHash != want.ModelHash {
@@ -132,10 +129,26 @@ func TestTransferInBF16WhateverIsKilled(t *testing.T) {
 	}
 }
 
+// Held workers compute no step beyond the one that is named, whatever their pipeline has read ahead.
+func TestHeldWorkersStopAtTheirStep(t *testing.T) {
+	t.Parallel()
+	const depth = "spec.train.pipeline_depth=2"
+	r := start(t, nil, append([]string{"run", writeFile(t, "small.yaml", smallJob), "--set", depth}, process.Alone...)...)
+	for _, step := range []uint64{1, 2, 17, 40, 41, 79} {
+		r.HeldPast(step, limit)
+		if got := r.Version(); got != step {
+			t.Errorf("the workers are held at step %d, and shard 0 has version %d", step, got)
+		}
+	}
+	if got, want := r.Result(limit).ModelHash, undisturbed(t, smallJob, depth).ModelHash; got != want {
+		t.Errorf("model hash %s, want %s", got, want)
+	}
+}
+
 func TestInterruptLeavesNoProcess(t *testing.T) {
 	t.Parallel()
-	r := start(t, nil, "run", writeFile(t, "small.yaml", smallJob), "--set", "spec.train.epochs=200")
-	r.LeaderPast(3, limit)
+	r := start(t, nil, "run", writeFile(t, "small.yaml", smallJob))
+	r.SlowBetween(3, 70, limit)
 	started := r.Everyone()
 	if len(started) != 7 {
 		t.Errorf("%d child processes, want etcd, coordinator, 3 ps and 2 workers", len(started))

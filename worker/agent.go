@@ -101,11 +101,28 @@ func New(cfg Config) (*Agent, error) {
 		orders:      make(chan *proto.NodeOrder, 1),
 		lanes:       map[int]*proto.LaneReport{},
 	}
-	a.session.RunErrands(cfg.Errands)
+	if cfg.Errands != nil {
+		a.session.RunErrands(a.runErrand)
+	}
 	if cfg.Registerer != nil {
 		a.metrics = trainer.NewMetrics(cfg.Registerer)
 	}
 	return a, nil
+}
+
+func (a *Agent) runErrand(ctx context.Context, e *proto.Errand) error {
+	if err := a.hold(ctx); err != nil {
+		return err
+	}
+	return a.cfg.Errands(ctx, e)
+}
+
+// hold lets a test delay work that is not a step.
+func (a *Agent) hold(ctx context.Context) error {
+	if a.cfg.Hold == nil {
+		return nil
+	}
+	return a.cfg.Hold(ctx, 0)
 }
 
 // ErrJobFailed is what Run returns when the job of Config.Until has failed.
@@ -171,6 +188,9 @@ func (a *Agent) work(ctx context.Context, stop <-chan struct{}) error {
 					return fmt.Errorf("%w: %s", ErrJobFailed, ended.GetError())
 				}
 				return nil
+			}
+			if err := a.hold(ctx); err != nil {
+				return err
 			}
 			current = a.obey(ctx, current, order)
 		}

@@ -19,6 +19,9 @@ import (
 	"github.com/fathom-train/fathom/worker/finish"
 )
 
+// WorkerHold is nil, except in the processes of end-to-end tests. It becomes the Hold of the worker's Config.
+var WorkerHold func(ctx context.Context, step uint64) error
+
 func (a *app) newWorker() *cobra.Command {
 	var (
 		f   processFlags
@@ -43,7 +46,7 @@ func (a *app) newWorker() *cobra.Command {
 					cfg.Threads = runtime.GOMAXPROCS(0) // knows of a container's limit
 				}
 				cfg.Node, cfg.Logger, cfg.Registerer, cfg.Tracer = f.name, p.Log, p.Registry, p.Tracer
-				cfg.Identity = p.Identity
+				cfg.Identity, cfg.Hold = p.Identity, WorkerHold
 				cfg.MetricsAddress, cfg.Errands = p.MetricsAddress, (&finish.Shelf{DataRoot: cfg.DataRoot}).Errand
 				if warning := slowCPU(); warning != "" {
 					p.Log.Warn(warning)

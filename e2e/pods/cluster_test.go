@@ -22,6 +22,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/fathom-train/fathom/e2e/internal/hold"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/proto/identity"
 )
@@ -43,6 +44,7 @@ type podCluster struct {
 	templates map[string]corev1.PodTemplateSpec
 	pods      map[string]*process.Process
 	admin     *identity.Source
+	gate      *hold.Gate
 }
 
 // hostName finds the names under which pods are dialled.
@@ -61,6 +63,7 @@ func newPodCluster(t *testing.T, job string, flags ...string) *podCluster {
 	if err := os.Chmod(c.dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
+	c.gate = hold.New(t, c.mkdir("workers", "gate"))
 	flags = append([]string{"manifest", job, "--image", "registry.example/fathom:v1"}, flags...)
 	text, _ := process.CLI(t, 0, flags...)
 	for _, document := range strings.Split(text, "---\n") {
@@ -209,7 +212,7 @@ func (c *podCluster) command(pod string) *exec.Cmd {
 			args[i] = hostName.ReplaceAllStringFunc(paths.Replace(a), func(h string) string { return c.addresses[h[:strings.Index(h, ".")]] })
 		}
 		cmd := exec.Command(program, args...)
-		cmd.Dir, cmd.Env = sources["tmp"], append(env, "TMPDIR="+sources["tmp"])
+		cmd.Dir, cmd.Env = sources["tmp"], append(env, "TMPDIR="+sources["tmp"], hold.Variable+"="+c.gate.Dir())
 		if os.Getuid() == 0 {
 			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: podUser, Gid: podUser}}
 		}
@@ -217,6 +220,8 @@ func (c *podCluster) command(pod string) *exec.Cmd {
 	}
 	view := podView{Dir: c.mkdir(pod, "root"), User: int(*spec.SecurityContext.RunAsUser), Args: append([]string{"/fathom"}, args...), Env: env,
 		Mounts: []podMount{{From: program, To: "/fathom"}, {From: filepath.Join(c.dir, "hosts"), To: "/etc/hosts"}}}
+	view.Mounts = append(view.Mounts, podMount{From: c.gate.Dir(), To: "/gate"})
+	view.Env = append(view.Env, hold.Variable+"=/gate")
 	for _, libraries := range []string{"/lib", "/lib64", "/usr/lib"} { // the program of the image is static, that of the test may not be
 		if _, err := os.Stat(libraries); err == nil {
 			view.Mounts = append(view.Mounts, podMount{From: libraries, To: libraries})

@@ -109,11 +109,11 @@ func TestRenderedPodsTrainTheSameModel(t *testing.T) {
 		training := strings.Replace(process.SmallJob, "epochs: 2", "epochs: 4", 1) + "  cluster: {ps: 3}\n"
 		want := process.Undisturbed(t, training)
 		c := newPodCluster(t, process.WriteFile(t, "small.yaml", training))
-		c.begin()()
+		c.begin()
 		c.ends(want.ModelHash)
 	})
 	t.Run("two pools, whose servers are restarted", func(t *testing.T) {
-		training := strings.Replace(process.SmallJob, "epochs: 2", "epochs: 10", 1) + "  cluster: {ps: 6}\n" // 400 steps
+		training := strings.Replace(process.SmallJob, "epochs: 2", "epochs: 5", 1) + "  cluster: {ps: 6}\n" // 200 steps
 		want := process.Undisturbed(t, training)
 		c := newPodCluster(t, process.WriteFile(t, "small.yaml", training), "--pool", "fast=3")
 		c.begin()
@@ -122,9 +122,11 @@ func TestRenderedPodsTrainTheSameModel(t *testing.T) {
 	})
 }
 
-// begin starts all pods and waits until they train. The workers stand still until goOn is called.
-func (c *podCluster) begin() (goOn func()) {
+// begin starts all pods and waits until they train. The workers are held at an early step.
+func (c *podCluster) begin() {
+	const held = 10
 	t := c.t
+	c.gate.StopAfter(held)
 	for _, pod := range slices.Concat(c.names("-etcd-"), c.names("-coordinator-"), c.names("-ps-"), c.names("-worker-")) {
 		c.start(pod)
 	}
@@ -132,52 +134,23 @@ func (c *podCluster) begin() (goOn func()) {
 		c.await(pod, process.Limit)
 		c.confined(pod)
 	}
-	goOn = c.heldPast(10)
+	control := c.control()
+	c.until("the job trains", func() bool { return c.step(control) == held })
 	for _, n := range c.servers() {
 		if n.Replicas == 0 || n.Pool != c.pool(n.Node) {
 			t.Errorf("%s of pool %q has %d replicas", n.Node, n.Pool, n.Replicas)
 		}
 	}
-	return goOn
 }
 
-// heldPast waits until the job has passed the step, and holds its workers until goOn is called.
-func (c *podCluster) heldPast(step uint64) (goOn func()) {
-	c.t.Helper()
-	workers, control := c.workers(), c.control()
-	for end := time.Now().Add(process.Limit); ; {
-		process.Signal(c.t, syscall.SIGSTOP, workers...) // while somebody looks, so that the job is not over before
-		if c.step(control) > step {
-			return func() { process.Signal(c.t, syscall.SIGCONT, workers...) }
-		}
-		if time.Now().After(end) {
-			c.t.Fatalf("not past step %d after %v", step, process.Limit)
-		}
-		process.Work(c.t, workers)
-	}
-}
-
-// workers are the processes of their pods.
-func (c *podCluster) workers() (all []process.Child) {
-	for _, pod := range c.names("-worker-") {
-		all = append(all, c.pods[pod].Child())
-	}
-	return all
-}
-
-// restartAll restarts all servers, and then a worker, while the job trains. Past the last step the
-// workers, which stand still before, do so again: however long the restarts take, the job is not
-// over before. Its status is up to 0.5 s old, in which a fast machine does some hundred steps.
+// restartAll restarts all servers, and then a worker, while the job trains.
 func (c *podCluster) restartAll() {
-	const last = 250
+	const stepsEach = 50 // that the job may do in each restart of servers
 	control, worst := c.control(), c.stalls()
-	goOn := process.Paced(c.t, c.workers(), 0, func() bool {
-		s, err := control.Status(context.Background(), "small")
-		return err == nil && s.GetStep() > last
-	})
 	// The highest number first, and sets at the same time, as StatefulSets do it.
 	for number := 2; number >= 0; number-- {
-		before := min(c.step(control), last)
+		before := c.step(control)
+		c.gate.SlowUpTo(before + stepsEach)
 		c.restart(slices.DeleteFunc(c.names("-ps-"), func(pod string) bool { return !strings.HasSuffix(pod, fmt.Sprint("-", number)) }))
 		c.until("the job trains after servers were restarted", func() bool { return c.step(control) > before })
 	}
@@ -186,12 +159,7 @@ func (c *podCluster) restartAll() {
 		c.t.Error("nobody told of a step")
 	}
 	c.t.Logf("the longest time between two steps while all servers were restarted: %v", stalled.Round(time.Millisecond))
-	drained, others := c.names("-worker-")[:1], c.workers()[1:] // as when its node is
-	c.terminate(drained)
-	goOn()
-	process.Signal(c.t, syscall.SIGSTOP, others...) // or the job might be over before the worker is back
-	c.startAgain(drained)
-	process.Signal(c.t, syscall.SIGCONT, others...)
+	c.restart(c.names("-worker-")[:1]) // as when its node is drained
 }
 
 // until waits for a condition. A pod that fails ends the wait.
@@ -213,9 +181,10 @@ func (c *podCluster) until(what string, ok func() bool) {
 	}
 }
 
-// ends waits for the end of the job, and for that of its workers.
+// ends lets the workers go on, and waits for the end of the job and for theirs.
 func (c *podCluster) ends(hash string) {
 	t := c.t
+	c.gate.Open()
 	for _, pod := range c.names("-worker-") {
 		if code := c.pods[pod].Wait(process.Limit); code != 0 {
 			t.Errorf("%s ended with %d", pod, code)

@@ -15,6 +15,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/fathom-train/fathom/e2e/internal/hold"
 )
 
 // Run is a running `fathom run`, or another command.
@@ -22,6 +24,8 @@ type Run struct {
 	*Process
 	T       *testing.T
 	Workdir string
+	// Gate holds the workers of the run.
+	Gate *hold.Gate
 }
 
 // StartRun runs the binary with the arguments and environment added to ours.
@@ -39,12 +43,13 @@ func StartRunIn(t *testing.T, workdir string, env []string, args ...string) *Run
 // StartRunOf is StartRunIn with another binary.
 func StartRunOf(t *testing.T, path, workdir string, env []string, args ...string) *Run {
 	t.Helper()
-	r := &Run{T: t, Workdir: workdir}
+	r := &Run{T: t, Workdir: workdir, Gate: hold.New(t, t.TempDir())}
 	cmd := exec.Command(path, args...)
 	if args[0] == "run" {
 		cmd.Args = append(cmd.Args, "--workdir", r.Workdir, "-o", "json")
 	}
-	cmd.Env = append(cmd.Environ(), env...)
+	cmd.Env = append(cmd.Environ(), hold.Variable+"="+r.Gate.Dir())
+	cmd.Env = append(cmd.Env, env...)
 	t.Cleanup(func() { // after the process has ended
 		if t.Failed() {
 			logs, _ := filepath.Glob(filepath.Join(r.Workdir, "logs", "*.log"))
@@ -92,10 +97,11 @@ type Result struct {
 	} `json:"search"`
 }
 
-// Result waits for success and returns what the run reports: the model must be the same
+// Result lets held workers go on, waits for success and returns what the run reports: the model must be the same
 // on standard output and in the workdir.
 func (r *Run) Result(limit time.Duration) (printed Result) {
 	r.T.Helper()
+	r.Gate.Open()
 	if code := r.Wait(limit); code != 0 {
 		r.T.Fatalf("exit code %d, want 0", code)
 	}
@@ -191,9 +197,13 @@ func (r *Run) await(what string, limit time.Duration, holds func(context.Context
 func (r *Run) Logged(text string, limit time.Duration) {
 	r.T.Helper()
 	r.await(fmt.Sprintf("the coordinator has logged %q", text), limit, func(context.Context) bool {
-		log, err := os.ReadFile(filepath.Join(r.Workdir, "logs", "coordinator.log"))
-		return err == nil && strings.Contains(string(log), text)
+		return r.hasLogged(text)
 	})
+}
+
+func (r *Run) hasLogged(text string) bool {
+	log, err := os.ReadFile(filepath.Join(r.Workdir, "logs", "coordinator.log"))
+	return err == nil && strings.Contains(string(log), text)
 }
 
 // LogOf is what a process of the run has logged.

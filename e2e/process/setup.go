@@ -15,8 +15,12 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/cmd/cli"
+	"github.com/fathom-train/fathom/e2e/internal/hold"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
+
+// parallelMax bounds the tests that run at once, because each may start a cluster of processes.
+const parallelMax = 4
 
 // Main runs the tests of a package. Started with a command instead of the flags of go test,
 // the test binary is fathom itself: go test then knows what a result depends on, and
@@ -28,12 +32,12 @@ func Main(m *testing.M) int {
 			reap(os.Args[2])
 			return 0
 		case "worker":
-			waitAtGate()
+			cli.WorkerHold = hold.ForWorker()
 		}
 		cli.Main()
 	}
 	// The tests wait for their processes more than these compute. The command line wins: it is read later.
-	if err := flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0))); err != nil {
+	if err := flag.Set("test.parallel", strconv.Itoa(min(2*runtime.GOMAXPROCS(0), parallelMax))); err != nil {
 		panic(err)
 	}
 	// Dozens of small processes on few processors spend a third of their time on waking idle threads. So one step of CI

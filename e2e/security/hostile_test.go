@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"github.com/fathom-train/fathom/e2e/internal/tier"
@@ -49,10 +48,6 @@ func TestHostileInputChangesNothing(t *testing.T) {
 	entries.Go(func() { hugeEntry(t, server.Flag("--listen"), groups[0].Name(), r.member("ps-0")) })
 	attack(t, r.ports(server)...)
 	entries.Wait()
-	// A worker that stands still hangs up on nobody. While it runs, the coordinator stands still, so that the job cannot end.
-	coordinator := r.Child("coordinator")
-	r.Signal(syscall.SIGSTOP, coordinator)
-	atFullSpeed()
 	attack(t, r.metrics(r.Child("worker")))
 	for _, c := range everyone {
 		peak := memory(t, c.PID, "VmHWM")
@@ -64,7 +59,7 @@ func TestHostileInputChangesNothing(t *testing.T) {
 			t.Errorf("%s has grown by %d MiB", c.Flag("--name"), (peak-before[c.PID])>>20)
 		}
 	}
-	r.Signal(syscall.SIGCONT, coordinator)
+	atFullSpeed()
 	if got := r.Result(limit); got.ModelHash != want.ModelHash {
 		t.Errorf("model hash %s, want %s", got.ModelHash, want.ModelHash)
 	}

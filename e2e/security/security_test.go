@@ -205,8 +205,6 @@ func (r *run) keepsItsSecrets() {
 func TestAuthorityIsReplacedWhileAJobTrains(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
-	// Certificates are replaced in many steps, while a busy machine may not tell how far the workers are.
-	const epochs = "spec.train.epochs=12"
 	want := undisturbed(t, smallJob, epochs)
 	r := start(t, nil, "run", writeFile(t, "small.yaml", smallJob), "--set", epochs)
 	server, atFullSpeed := r.SlowBetween(5, 100, limit)

@@ -260,10 +260,10 @@ var layers = map[string][]string{
 		"proto", "proto/identity", "proto/text", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker", "worker/dataset"},
 	// process is what all tests of real processes share.
 	"e2e/browser":    {"e2e/process", "proto"},
-	"e2e/process":    {"e2e/internal/tier", "cmd/cli", "proto", "proto/identity"},
+	"e2e/process":    {"e2e/internal/hold", "e2e/internal/tier", "cmd/cli", "proto", "proto/identity"},
 	"e2e":            {"e2e/internal/tier", "worker/scoring", "proto", "proto/identity", "e2e/process"},
 	"e2e/kubernetes": {"e2e/process", "ps/bucket"},
-	"e2e/pods":       {"e2e/internal/tier", "proto", "proto/identity", "e2e/process"},
+	"e2e/pods":       {"e2e/internal/hold", "e2e/internal/tier", "proto", "proto/identity", "e2e/process"},
 	// stores has the tests against emulators of the object stores.
 	"e2e/internal/stores": {"e2e/process"},
 	// manual runs the examples of the documentation.
@@ -277,6 +277,7 @@ var layers = map[string][]string{
 	"e2e/internal/rules":   {},
 	"e2e/internal/testlog": {},
 	"e2e/internal/tier":    {},
+	"e2e/internal/hold":    {},
 	// sim runs everything in one process, on simulated time, network and disks.
 	// drawn combines features at random; invariants checks what must hold for all such jobs.
 	"e2e/internal/drawn": {"e2e/internal/tier", "compute/embedding", "compute/model", "compute/optim", "coordinator/job"},
@@ -611,7 +612,7 @@ func TestPrometheusStaysInMetricsFiles(t *testing.T) {
 func TestOnlyMainExits(t *testing.T) {
 	wanted := map[string][]string{"os": {"Exit", "Getenv", "LookupEnv", "Environ", "Setenv"}, "log": {"Fatal", "Fatalf", "Fatalln"}}
 	for _, p := range listPackages(t) {
-		if strings.HasPrefix(p.name(), "cmd/") || p.name() == "e2e/internal/testlog" || p.name() == "e2e/internal/tier" {
+		if strings.HasPrefix(p.name(), "cmd/") || p.name() == "e2e/internal/testlog" || p.name() == "e2e/internal/tier" || p.name() == "e2e/internal/hold" {
 			continue
 		}
 		for _, name := range p.GoFiles {
