@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"os"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"syscall"
+	"unsafe"
 
 	"github.com/fathom-train/fathom/ps"
 )
@@ -21,8 +23,15 @@ var useHugePages = sync.OnceFunc(func() {
 		return
 	}
 	// Go has no setting for this. But advice stays with an address, and Go uses free addresses before it maps new ones.
-	// Nothing is written here, so this takes no memory.
-	untouched := make([]byte, min(hugeHeapMax, ps.MachineMemory()/4))
-	_ = syscall.Madvise(untouched, syscall.MADV_HUGEPAGE) // advice only
+	_ = syscall.Madvise(uncleared(int(min(hugeHeapMax, ps.MachineMemory()/4))), syscall.MADV_HUGEPAGE) // advice only
 	debug.FreeOSMemory()
 })
+
+// uncleared returns addresses of the heap without touching their memory. make would clear all of it if the first page happened
+// to have been used before, while a strings.Builder never clears its room.
+func uncleared(bytes int) []byte {
+	var room strings.Builder
+	room.Grow(bytes)
+	room.WriteByte(0) // an empty string need not point to the room
+	return unsafe.Slice(unsafe.StringData(room.String()), room.Cap())
+}
