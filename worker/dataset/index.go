@@ -3,12 +3,9 @@ package dataset
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
@@ -17,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // indexAll indexes every split that has sources.
@@ -90,14 +88,7 @@ func (s *Set) indexUnits(ctx context.Context, units []*unit, faults *faultLog) e
 	if s.enough > 0 && records > s.wholeUpTo {
 		return s.indexSome(ctx, units, faults)
 	}
-	runs := 2 * runtime.GOMAXPROCS(0)
-	run := min(max(len(units)/(2*runs), 1), unitsRun)
-	for wave := range slices.Chunk(units, runs*run) {
-		if err := s.indexWave(ctx, wave, run, faults); err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.indexInOrder(ctx, units, faults)
 }
 
 // noteStructs notes the doubts about the objects in the JSON of a split.
@@ -166,39 +157,38 @@ func (s *Set) causeOfEmptySplit(read bool) string {
 // files are larger than units, and whoever reads on decompresses none twice.
 const unitsRun = 16
 
-// indexWave decodes some units at the same time, run after run, and takes in what was found
-// in their order, so that the first error is the same every time.
-func (s *Set) indexWave(ctx context.Context, units []*unit, run int, faults *faultLog) error {
-	found := make([]*indexed, len(units))
-	errs := make([]error, len(units))
-	var g errgroup.Group
-	g.SetLimit(runtime.GOMAXPROCS(0))
-	for lo := 0; lo < len(units); lo += run {
-		g.Go(func() error {
-			for i := lo; i < min(lo+run, len(units)); i++ {
-				if errs[i] = context.Cause(ctx); errs[i] == nil {
-					found[i], errs[i] = s.indexUnit(ctx, units[i], faults.samples())
-				}
-				if errs[i] != nil {
-					break // it is the one that is told, or one before it
-				}
+// indexInOrder decodes runs of units side by side, and takes in what was found in their order, so that the first error is the
+// same every time.
+func (s *Set) indexInOrder(ctx context.Context, units []*unit, faults *faultLog) error {
+	type indexedRun struct {
+		units []*indexed
+		err   error // of the unit after those
+	}
+	threads, samples := decoders(), faults.samples()
+	runs := min(len(units), threads*max(sharesEach, 1+len(units)/(threads*unitsRun)))
+	index := func(ctx context.Context, _, i int, run *indexedRun) error {
+		*run = indexedRun{}
+		for _, u := range units[i*len(units)/runs : (i+1)*len(units)/runs] {
+			found, err := s.indexUnit(ctx, u, samples)
+			if err != nil {
+				run.err = err
+				break
 			}
-			return nil
-		})
+			run.units = append(run.units, found)
+		}
+		return nil
 	}
-	g.Wait()
-	for i := range units {
-		if errs[i] != nil {
-			return errs[i]
+	return parallel.InOrder(ctx, runs, threads, index, func(_ int, run *indexedRun) error {
+		for _, found := range run.units {
+			if err := faults.add(found); err != nil {
+				return err
+			}
+			if err := s.learn(&found.odd); err != nil {
+				return err
+			}
 		}
-		if err := faults.add(found[i]); err != nil {
-			return err
-		}
-		if err := s.learn(&found[i].odd); err != nil {
-			return err
-		}
-	}
-	return nil
+		return run.err
+	})
 }
 
 // indexed is what indexing a unit found: how many bad records, and the first

@@ -41,7 +41,7 @@ type passFile struct {
 }
 
 // indexFormat changes with the structures that workers exchange and store. It is part of every key and shape.
-const indexFormat = "fathom index 2"
+const indexFormat = "fathom index 3"
 
 // recordBytesMin is less than a record takes in any usual file. Data of fewer bytes than that for each row of a shuffle
 // window are not worth dividing.

@@ -37,9 +37,9 @@ func (st *passState) habits() (all []source.Habits) {
 }
 
 const (
-	// A worker gets a piece for every pieceBytes of its share, up to piecesEach: its death loses the one under way. More than
-	// piecesMax are made only for more workers, because one worker merges all results.
-	pieceBytes, piecesEach, piecesMax = 128 << 20, 4, 128
+	// A worker gets a piece for every threadBytes that each of its threads decodes, up to piecesEach: its death loses the one
+	// under way. More than piecesMax are made only for more workers, because one worker merges all results.
+	threadBytes, piecesEach, piecesMax = 64 << 20, 4, 128
 	// runUnits bounds a run.
 	runUnits = 32
 )
@@ -99,6 +99,7 @@ func (p *Pass) begin(ctx context.Context, workers int, by string) (Round, error)
 		return Round{}, err
 	}
 	total := p.bytes()
+	pieceBytes := threadBytes * int64(max(2, decoders()))
 	each := min(max(total/int64(workers)/pieceBytes, 1), piecesEach, int64(max(1, piecesMax/workers)))
 	st := &passState{Key: p.key, By: by, Alone: workers == 1, Pieces: workers * int(each), Files: make([]struct{ Layout *source.Layout }, len(p.files))}
 	tasks := make([]task, st.Pieces)

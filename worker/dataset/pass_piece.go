@@ -3,10 +3,8 @@ package dataset
 import (
 	"context"
 	"errors"
-	"runtime"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
@@ -81,52 +79,41 @@ func (p *Pass) scan(ctx context.Context, s scan) (*source.Section, error) {
 	return f.ScanWhole(ctx)
 }
 
-// tableRunsMin is how many consecutive runs of a table one goroutine decodes at least, because each begins by reading
-// dictionaries.
-const tableRunsMin = 4
-
-// errEnough ends a run whose result is not needed any more.
-var errEnough = errors.New("enough")
+// errTooBad ends a piece that has too many bad records.
+var errTooBad = errors.New("too many bad records")
 
 // decodeRuns decodes the runs on all cores. tooBad says that they alone have too many bad records.
 func (p *Pass) decodeRuns(ctx context.Context, runs []run, r *result) (tooBad bool, err error) {
-	groups := len(runs)
-	if runs[0].From == nil && p.set.teacher == nil {
-		groups = max(1, groups/tableRunsMin)
-	}
-	groups = min(groups, runtime.GOMAXPROCS(0))
 	for _, run := range runs {
 		p.files[run.File].Follow(run.Habits)
 	}
-	values, counted := newSampledVocabulary(p.set), newCensuses()
-	decoders, errs := make([]*runDecoder, groups), make([]error, groups)
-	var failed atomic.Int64 // a group that has
-	failed.Store(int64(groups))
-	var all sync.WaitGroup
-	for g := range groups {
-		d := &runDecoder{pass: p, values: values, counted: counted, wanted: func() bool { return failed.Load() >= int64(g) }}
-		decoders[g] = d
-		all.Go(func() {
-			for _, run := range runs[g*len(runs)/groups : (g+1)*len(runs)/groups] {
-				if errs[g] = d.run(ctx, run); errs[g] != nil {
-					failed.Store(min(failed.Load(), int64(g)))
-					return
-				}
-			}
-		})
+	values, counted, surveyed := newSampledVocabulary(p.set), newCensuses(), new(surveys)
+	shares := p.sharesOf(runs, decoders())
+	decode := func(ctx context.Context, _, i int, d *runDecoder) error {
+		*d = runDecoder{pass: p, values: values, counted: counted, surveyed: surveyed}
+		for n := 0; n < len(shares[i]) && d.err == nil; n++ {
+			d.err = d.run(ctx, shares[i][n])
+		}
+		return nil // the units before an error count
 	}
-	all.Wait()
-	for g, d := range decoders {
+	var bad int64
+	takeIn := func(_ int, d *runDecoder) error {
 		r.Units, r.FaultSplit = append(r.Units, d.units...), d.split
 		for split := range r.Findings {
 			r.Findings[split].add(&d.findings[split])
 		}
-		if errs[g] == errEnough { // no group before it has failed
-			return true, nil
+		if bad += d.bad; bad > p.data.MaxBadRecords {
+			return errTooBad
 		}
-		if errs[g] != nil {
-			return false, errs[g]
-		}
+		return d.err
+	}
+	if err := parallel.InOrder(ctx, len(shares), decoders(), decode, takeIn); err == errTooBad {
+		return true, nil
+	} else if err != nil {
+		return false, err
+	}
+	for split := range r.Findings {
+		r.Findings[split].Survey = surveyed.of[split]
 	}
 	var read []source.Source
 	for _, run := range runs {
@@ -149,11 +136,26 @@ type runDecoder struct {
 	pass     *Pass
 	values   *vocabulary
 	counted  *censuses
-	wanted   func() bool
+	surveyed *surveys
 	split    int // of the last run
 	units    []unitEntry
 	bad      int64
 	findings [len(schema.SplitNames)]findings
+	err      error
+}
+
+// surveys are those of the files of each split. All threads add to the same, because a new one takes in every record.
+type surveys struct {
+	mu sync.Mutex
+	of [len(schema.SplitNames)]survey
+}
+
+// take moves the sightings out of some findings.
+func (s *surveys) take(split int, f *findings) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.of[split].take(f)
+	f.sightings = nil
 }
 
 func (d *runDecoder) run(ctx context.Context, r run) error {
@@ -179,9 +181,6 @@ func (d *runDecoder) run(ctx context.Context, r run) error {
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
-		if !d.wanted() {
-			return errEnough
-		}
 		for i, split := range splits {
 			encoders[i].Begin(schema.SplitNames[split], number, u.Records)
 		}
@@ -206,9 +205,10 @@ func (d *runDecoder) run(ctx context.Context, r run) error {
 			d.counted.add(file.Name(), e.Census, u.Records, r.Records)
 		}
 		d.units = append(d.units, entry)
+		d.surveyed.take(file.split, &found)
 		d.findings[file.split].add(&found)
 		if d.bad += entry.Bad; d.bad > d.pass.data.MaxBadRecords {
-			return errEnough
+			return errTooBad
 		}
 		return nil
 	})

@@ -68,7 +68,7 @@ func (s *Set) indexSome(ctx context.Context, units []*unit, faults *faultLog) er
 			wave = append(wave, units[at])
 		}
 		slices.SortFunc(wave, func(a, b *unit) int { return a.number - b.number })
-		if err := s.indexWave(ctx, wave, 1, faults); err != nil {
+		if err := s.indexInOrder(ctx, wave, faults); err != nil {
 			return err
 		}
 		for _, u := range wave {

@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 )
@@ -28,6 +29,8 @@ type Section struct {
 	Marks  []Mark
 	Odd    []fault.Tally
 	Habits Habits
+	// torn says that a record has a quote that never closes.
+	torn bool
 }
 
 // Mark says where a unit of a text file begins: Skip records behind the byte Lo, which is in a Line.
@@ -102,62 +105,21 @@ func (l *Lazy) ScanSection(ctx context.Context, lo, hi int64) (*Section, error) 
 		return nil, err
 	}
 	defer in.Close()
-	sec := &Section{FirstLine: t.line}
-	err = t.scanSection(ctx, keeping{in, t, true}, sec, lo, hi)
-	if bad := (*fault.InputError)(nil); errors.As(err, &bad) {
-		return &Section{Unsure: true}, nil // its line is not known here
+	sec, err := t.scanSection(ctx, keeping{in, t, true}, lo, hi)
+	if errors.As(err, new(*fault.InputError)) || err == nil && sec.Unsure {
+		return &Section{Unsure: true}, nil // the line of an error is not known here
 	}
-	return sec, err
-}
-
-func (t *textFile) scanSection(ctx context.Context, in io.ReaderAt, sec *Section, lo, hi int64) error {
+	if err != nil {
+		return nil, err
+	}
 	s := t.dialect.syntax()
-	from := max(lo-1, t.start)
-	w := &walker{in: io.NewSectionReader(in, from, t.Size-from), s: s, pos: from, until: hi}
-	if lo > t.start { // the line that has the byte before the range is not of it
-		lines := *s
-		lines.quotes, w.s = false, &lines
-		if _, err := w.next(); err != nil {
-			return err
-		}
-		w.s, w.line = s, 0
-	}
-	sec.Lo, sec.End, sec.Marks = w.pos, w.pos, []Mark{{Lo: w.pos}}
-	c, _ := t.dialect.(*csvDialect)
-	undecided := c != nil && c.auto && !s.quotes // see findQuotes
-	notes := &textFile{File: t.File, dialect: t.dialect}
-	for w.pos < hi {
-		line := w.line
-		record, err := w.next()
-		if err != nil {
-			return err
-		}
-		if record == nil {
-			break
-		}
-		if sec.Unsure = w.pos-sec.End > gapMax || undecided && hasQuote(record); sec.Unsure {
-			return nil
-		}
-		skipped := s.skips(record)
-		notes.look(record, line, w.line-line, skipped)
-		if skipped {
-			continue
-		}
-		sec.End = w.pos
-		if sec.Records++; sec.Records%BlockRows == 0 {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			sec.Marks = append(sec.Marks, Mark{Lo: w.pos, Line: w.line})
-		}
-	}
-	sec.Hi, sec.Lines, sec.Odd = w.pos, w.line, notes.seen[:]
-	sec.Habits = Habits{Quotes: s.quotes, Valid: s.normal && notes.seen[fault.OddBytes].Count == 0}
+	sec.FirstLine = t.line
+	sec.Habits = Habits{Quotes: s.quotes, Valid: s.normal && sec.Odd[fault.OddBytes].Count == 0}
 	if lo == 0 { // opening the file has noticed it
 		sec.Odd[fault.OddTitle] = t.seen[fault.OddTitle]
 		sec.Odd[fault.OddTitle].First.Line -= t.line
 	}
-	return nil
+	return sec, nil
 }
 
 // Join returns the layout of a file from its sections, or nil if it has to be scanned as a whole.
@@ -180,14 +142,7 @@ func Join(sections []*Section) *Layout {
 			m := sec.Marks[(first-l.Records)/BlockRows]
 			l.Marks = append(l.Marks, Mark{m.Lo, line + m.Line, int((first - l.Records) % BlockRows)})
 		}
-		for kind, t := range sec.Odd {
-			if l.Odd[kind].Count == 0 {
-				l.Odd[kind] = t
-				l.Odd[kind].First.Line += line
-			} else {
-				l.Odd[kind].Add(t.Count, t.Most)
-			}
-		}
+		addOddities(l.Odd, sec.Odd, line)
 		if sec.Records > 0 {
 			end = sec.End
 		}
@@ -204,22 +159,30 @@ func Join(sections []*Section) *Layout {
 // Run is N consecutive units of a file, from the First on.
 type Run struct {
 	First, N int
-	// Records are those of the file, Habits too. From is nil unless it is text.
+	// Records are those of the file, Habits too.
 	Records int64
 	Habits  Habits
-	From    *Mark
-	// Until is about where the text of the run ends.
+	// Marks has one for each unit of text.
+	Marks []Mark
+	// Until is about where the text of the run ends, and 0 at the end of the file.
 	Until int64
 }
 
 // Run returns the units [first, end) as a run.
 func (l *Layout) Run(first, end int) Run {
-	r := Run{First: first, N: end - first, Records: l.Records, Habits: l.Habits}
-	if l.Text {
-		if r.From = &l.Marks[first]; end < len(l.Marks) {
-			r.Until = l.Marks[end].Lo
-		}
+	return Run{N: l.Units(), Records: l.Records, Habits: l.Habits, Marks: l.Marks}.Part(first, end)
+}
+
+// Part returns the units [lo, hi) of a run, counted from its first.
+func (r Run) Part(lo, hi int) Run {
+	if hi < len(r.Marks) {
+		r.Until = r.Marks[hi].Lo
 	}
+	if len(r.Marks) > 0 {
+		r.Marks = r.Marks[lo:hi]
+	}
+	r.First += lo
+	r.N = hi - lo
 	return r
 }
 
@@ -230,9 +193,20 @@ func Rows(src Source, records int64, i int) *Unit {
 	return &Unit{Src: src, Lo: lo, Hi: hi, Records: int(hi - lo)}
 }
 
+// cutRoom is the memory of a Cut: the buffer of its walker, and the text of a unit. A run may be a single unit, for which new
+// memory would cost about as much as the decoding.
+type cutRoom struct{ buf, text []byte }
+
+var cutRooms = sync.Pool{New: func() any { return new(cutRoom) }}
+
+// unitBytes returns a little more than the average size of a unit, for a file of so many records.
+func (t *textFile) unitBytes(records int64) int {
+	return int(min(t.Size, (t.Size/max(1, records)+1)*(BlockRows+BlockRows/16), unitBytesMax))
+}
+
 // Cut calls each with the units of a run. To load one of text during that call reads nothing.
 func (l *Lazy) Cut(ctx context.Context, r Run, each func(*Unit) error) error {
-	if r.From == nil {
+	if len(r.Marks) == 0 {
 		for i := range r.N {
 			if err := each(Rows(l, r.Records, r.First+i)); err != nil {
 				return err
@@ -250,14 +224,22 @@ func (l *Lazy) Cut(ctx context.Context, r Run, each func(*Unit) error) error {
 		return err
 	}
 	defer in.Close()
-	s, from := t.dialect.syntax(), r.From.Lo
-	w := &walker{in: io.NewSectionReader(keeping{in, t, false}, from, t.Size-from), path: t.Path, s: s, pos: from, line: r.From.Line, until: r.Until}
-	for range r.From.Skip {
+	room := cutRooms.Get().(*cutRoom)
+	s, first := t.dialect.syntax(), r.Marks[0]
+	w := t.walkFrom(keeping{in, t, false}, first.Lo, first.Line)
+	w.buf = room.buf[:0]
+	w.until = r.Until
+	defer func() {
+		room.buf = w.buf
+		cutRooms.Put(room)
+	}()
+	for range first.Skip {
 		if _, err := w.nextRecord(); err != nil {
 			return err
 		}
 	}
 	u, cut := &Unit{Src: l, Lo: w.pos, Line: w.line}, 0
+	room.text = slices.Grow(room.text[:0], t.unitBytes(r.Records))
 	for cut < r.N {
 		from, line := w.pos, w.line
 		record, err := w.next()
@@ -265,18 +247,20 @@ func (l *Lazy) Cut(ctx context.Context, r Run, each func(*Unit) error) error {
 			return err
 		}
 		if u.Hi > u.Lo && (record == nil || u.full(w.pos)) {
-			if err := each(u); err != nil {
+			u.text = room.text
+			err := each(u)
+			u.text = nil
+			if err != nil {
 				return err
 			}
-			text := u.text[:0]
-			u.text = nil
-			u, cut = &Unit{Src: l, Lo: from, Line: line, text: text}, cut+1
+			room.text = room.text[:0]
+			u, cut = &Unit{Src: l, Lo: from, Line: line}, cut+1
 		}
 		if record == nil {
 			break
 		}
 		u.take(w, from, s.skips(record))
-		u.text = append(u.text, record...)
+		room.text = append(room.text, record...)
 	}
 	if cut < r.N {
 		return fmt.Errorf("%s: %w", t.Path, fault.ErrChanged)

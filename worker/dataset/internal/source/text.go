@@ -74,6 +74,13 @@ func (t *textFile) walk(in input, start int64, line int) *walker {
 	return &walker{in: io.NewSectionReader(in, start, in.Size()-start), path: t.Path, s: t.dialect.syntax(), pos: start, line: line}
 }
 
+// walkFrom is walk for a part of the whole file's content.
+func (t *textFile) walkFrom(in io.ReaderAt, start int64, line int) *walker {
+	w := &walker{in: io.NewSectionReader(in, start, t.Size-start), path: t.Path, s: t.dialect.syntax(), pos: start, line: line}
+	w.local = !t.Found.Remote()
+	return w
+}
+
 // Scan cuts the file into units of BlockRows records.
 func (t *textFile) Scan(ctx context.Context) ([]*Unit, error) {
 	in, err := t.Open()
@@ -81,6 +88,16 @@ func (t *textFile) Scan(ctx context.Context) ([]*Unit, error) {
 		return nil, err
 	}
 	defer in.Close()
+	if !t.Head && !t.Found.Remote() {
+		if units, ok, err := t.scanInChunks(ctx, in, chunkBytes); ok || err != nil {
+			return units, err
+		}
+	}
+	return t.scanInOrder(ctx, in)
+}
+
+// scanInOrder is Scan by one walk over the file.
+func (t *textFile) scanInOrder(ctx context.Context, in input) ([]*Unit, error) {
 	if c, ok := t.dialect.(*csvDialect); ok && c.auto && !c.syn.quotes {
 		if err := t.findQuotes(ctx, in, c); err != nil {
 			return nil, err

@@ -249,6 +249,8 @@ type walker struct {
 	plain bool
 	// until, unless it is 0, is about where the reader will stop: little is read beyond it.
 	until int64
+	// local says that small reads cost no more than large ones.
+	local bool
 }
 
 // next returns the next record with its line break, nil at the end. It is
@@ -297,6 +299,17 @@ func (w *walker) plainLine() []byte {
 	return rest[:size]
 }
 
+// passLine goes behind the next line break, even if that is within quotes.
+func (w *walker) passLine() error {
+	records := w.s
+	lines := *records
+	lines.quotes = false
+	w.s = &lines
+	_, err := w.next()
+	w.s = records
+	return err
+}
+
 // nextRecord is next without the lines that are no records.
 func (w *walker) nextRecord() ([]byte, error) {
 	for {
@@ -308,16 +321,22 @@ func (w *walker) nextRecord() ([]byte, error) {
 }
 
 // A walker's buffer begins with bufferMin bytes, which hold a small file, and grows
-// to bufferMax, which holds more than the longest record.
+// to bufferMax, which holds more than the longest record. For a local file, only long records make it
+// grow beyond bufferLocal, which stays in the processor's cache.
 const (
-	bufferMin = 64 << 10
-	bufferMax = 4 * RecordBytesMax
+	bufferMin   = 64 << 10
+	bufferLocal = 256 << 10
+	bufferMax   = 4 * RecordBytesMax
 )
 
 // fill reads more input behind the bytes that are not used yet.
 func (w *walker) fill() error {
 	rest := w.buf[w.at:]
-	if size := min(max(bufferMin, 2*cap(w.buf)), bufferMax); size > cap(w.buf) {
+	most := bufferMax
+	if w.local && 2*len(rest) <= cap(w.buf) {
+		most = bufferLocal
+	}
+	if size := min(max(bufferMin, 2*cap(w.buf)), most); size > cap(w.buf) {
 		w.buf = make([]byte, 0, size)
 	}
 	n := copy(w.buf[:cap(w.buf)], rest)
