@@ -6,11 +6,7 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/apache/arrow/go/v17/arrow"
-
-	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -198,93 +194,6 @@ func (t *Table) findPartial(files []lookedFile, d job.Data) {
 			c.Until = with[len(with)-1].Path
 		}
 		t.Partial = append(t.Partial, c)
-	}
-}
-
-// read takes about want records, of each file as many as it stands for.
-func (t *Table) read(ctx context.Context, s *Set, files []lookedFile, want int) error {
-	units := int64(min(want, max(16, want/4096)))
-	all := max(1, t.Estimated)
-	upTo := func(records int64) int { return int(records * min(int64(want), all) / all) }
-	t.Stored = make([]string, len(t.Columns))
-	var before int64
-	for i, f := range files {
-		own := f.standsFor()
-		records := upTo(before+own) - upTo(before)
-		before += own
-		if records == 0 {
-			continue
-		}
-		// The records of a daily file are often in the order of their time, so the files must not all be read from their start.
-		offset := int(random.Below(1, uint64(i), uint64(len(f.units))))
-		switch i {
-		case 0:
-			offset = 0
-		case len(files) - 1:
-			offset = len(f.units) - 1
-		}
-		some := f.someUnits(int((units*own+all-1)/all), records, offset)
-		if err := t.draw(ctx, s, some, records, uint64(i)); err != nil {
-			return err
-		}
-	}
-	for c, stored := range t.Stored {
-		t.Stored[c] = cmp.Or(stored, arrow.Null.String())
-	}
-	return nil
-}
-
-// drawnAtOnce is how many records are turned into texts together, column by column.
-const drawnAtOnce = 128
-
-// draw adds so many records of some units of one file. It draws them, as every n-th could be in step with the data.
-func (t *Table) draw(ctx context.Context, s *Set, units []*source.Unit, records int, seed uint64) error {
-	left := recordsOf(units)
-	want, typed := len(t.Rows)+records, false
-	t.Rows = slices.Grow(t.Rows, records)
-	var drawn []int // of a record batch, and not yet in Rows
-	take := func(r *cells.Records, n int) {
-		if len(drawn) == drawnAtOnce || n == int(r.Rec.NumRows())-1 {
-			t.Rows = s.appendTexts(t.Rows, r, drawn)
-			drawn = drawn[:0]
-		}
-	}
-	for _, u := range units {
-		err := eachRecordOf(ctx, u, func(r *cells.Records, n int, bad bool) bool {
-			defer take(r, n)
-			if bad {
-				left--
-				if t.Broken == nil {
-					t.Broken = firstBroken(r)
-				}
-				return true
-			}
-			if !typed {
-				t.noteTypes(s, r, source.Lacks(u.Src))
-				typed = true
-			}
-			if int(random.Below(seed, uint64(left), uint64(max(left, 1)))) < want-len(t.Rows)-len(drawn) {
-				drawn = append(drawn, n)
-			}
-			left--
-			return true
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// noteTypes takes the type of each column from the first file that gives it one.
-func (t *Table) noteTypes(s *Set, r *cells.Records, absent []string) {
-	for c, name := range t.Columns {
-		if t.Stored[c] != "" || slices.Contains(absent, name) {
-			continue
-		}
-		if stored := cells.StoredType(r.Rec.Column(1 + s.schema.Fields[c].Col).DataType()); stored.ID() != arrow.NULL {
-			t.Stored[c] = stored.String()
-		}
 	}
 }
 

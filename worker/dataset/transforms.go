@@ -164,6 +164,7 @@ func QuantilesOfCounts(values []float64, counts []int) func(bins int) []float32 
 			h.Add(float32(x), int64(counts[i]))
 		}
 	}
+	slices.SortFunc(h.Cells, func(a, b derive.Cell) int { return cmp.Compare(a.Least, b.Least) }) // once, and not in every call
 	return h.Edges
 }
 

@@ -27,7 +27,7 @@ type additive struct {
 	terms   []*term
 	// constant is the summed loss of a constant prediction, for the label where that is least.
 	constant float64
-	room     room
+	room     *room
 }
 
 type term struct {
@@ -41,7 +41,7 @@ var penalties = [...]float32{1, 4, 16, 64}
 
 // newAdditive starts from the mean of each target. fold has that of each record.
 func newAdditive(targets []*target, fold []uint8) *additive {
-	m, losses := &additive{fold: fold, forward: slices.Contains(fold, folds)}, map[*label]float64{}
+	m, losses := &additive{fold: fold, forward: slices.Contains(fold, folds), room: new(room)}, map[*label]float64{}
 	for _, t := range targets {
 		y, base, loss := t.y, float32(0), 0.5
 		if t.number { // with the variance of a fair coin, the same penalties suit both kinds
@@ -83,7 +83,7 @@ func (d *derivatives) add(more derivatives) {
 func (m *additive) gain(c coded) (gain float64, penalty float32) {
 	var slope, bend [len(penalties)]float64 // of the loss along a Newton step
 	for _, o := range m.outputs {
-		trained, held := o.sumTrained(c), o.sumHeld(c)
+		trained, held := o.sumTrained(c, m.room), o.sumHeld(c, m.room)
 		for v := range held {
 			for k, h := range &held[v] {
 				for j := 0; j < len(penalties) && h.residual != 0; j++ {
@@ -113,7 +113,12 @@ func newtonGain(slope, bend float64) float64 {
 
 // only returns the part of the model that predicts one label, to ask for gains.
 func (m *additive) only(l *label) *additive {
-	return &additive{fold: m.fold, forward: m.forward, outputs: slices.DeleteFunc(slices.Clone(m.outputs), func(o *output) bool { return o.of != l })}
+	return &additive{fold: m.fold, forward: m.forward, room: m.room, outputs: slices.DeleteFunc(slices.Clone(m.outputs), func(o *output) bool { return o.of != l })}
+}
+
+// apart returns the model with a room of its own, so that another thread can ask for gains.
+func (m *additive) apart() *additive {
+	return &additive{fold: m.fold, forward: m.forward, room: new(room), outputs: m.outputs}
 }
 
 // add makes a term part of the model; it has no effect until it is fitted.
@@ -129,7 +134,7 @@ func (m *additive) add(c coded, penalty float32) *term {
 // fit makes one bounded Newton step for the weights of a term.
 func (m *additive) fit(t *term) {
 	for i, o := range m.outputs {
-		o.step(t.codes, t.weights[i], t.penalty)
+		o.step(t.codes, t.weights[i], t.penalty, m.room)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 )
@@ -59,6 +58,13 @@ type chooser struct {
 	// sizes counts the records of each value for the codes that begin at sized. A candidate is asked for them several times.
 	sizes []int32
 	sized *int32
+	// ofThread has a chooser with memory of its own for each thread of the method each.
+	ofThread []*chooser
+}
+
+// each calls f with the numbers below n, side by side. f may ask the chooser that it gets about the model, but not change that.
+func (c *chooser) each(n int, f func(c *chooser, i int)) {
+	eachOn(n, len(c.ofThread), func(thread, i int) { f(c.ofThread[thread], i) })
 }
 
 // choose settles the columns that could be numbers or categories, and adds the crosses and target statistics that a
@@ -69,6 +75,10 @@ func (d *Draft) choose(s *sample) {
 	}
 	c := &chooser{Draft: d, s: s, model: newAdditive(s.targets, s.folds(d.fields))}
 	c.gainMin = max(gainMin, gainShare*c.model.constant)
+	c.ofThread = []*chooser{c}
+	for range threads() - 1 {
+		c.ofThread = append(c.ofThread, &chooser{Draft: d, s: s, model: c.model.apart(), gainMin: c.gainMin})
+	}
 	singles := c.settleNumbers(c.fitSingles())
 	c.settleTexts()
 	for i, f := range d.fields {
@@ -88,46 +98,55 @@ func (d *Draft) choose(s *sample) {
 	d.fields = append(d.fields, made...)
 }
 
-// binNumbers cuts each numeric field into few bins and into many, side by side.
-func (c *chooser) binNumbers() (coarse, fine []coded) {
-	coarse, fine = make([]coded, len(c.fields)), make([]coded, len(c.fields))
-	var all sync.WaitGroup
-	for i, f := range c.fields {
-		if f.left || c.doubts(f) || f.Type != typeNumeric {
-			continue
-		}
+// single is what a field says alone.
+type single struct {
+	candidate
+	penalty float32
+	// fine cuts a number into many bins, and the candidate into few.
+	fine      coded
+	beatsBins bool
+}
+
+// measureSingle tries a field in the model.
+func (c *chooser) measureSingle(i int) (one single) {
+	f := c.fields[i]
+	if f.Type == typeNumeric {
 		numbers := c.s.codedNumbers(f)
-		all.Go(func() {
-			edges := numbers.edges(job.DefaultBins)
-			coarse[i], fine[i] = numbers.binned(edges, crossBins), numbers.binned(edges, len(edges))
-		})
+		edges := numbers.edges(job.DefaultBins)
+		one.coded = numbers.binned(edges, crossBins)
+		one.fine = numbers.binned(edges, len(edges))
+	} else {
+		one.coded = c.s.categories(f)
 	}
-	all.Wait()
-	return coarse, fine
+	one.of = []int{i}
+	one.gain, one.penalty = c.model.gain(one.coded)
+	one.rated = c.rated(one.coded)
+	if f.unsure {
+		exact, _ := c.model.gain(c.s.categories(f))
+		bins, _ := c.model.gain(one.fine)
+		one.beatsBins = exact > bins+gainMin
+	}
+	return one
 }
 
 // fitSingles fits the model to all fields, and gives a number few bins unless more pay. It returns the fields as they
 // would take part in a cross.
 func (c *chooser) fitSingles() (singles []candidate) {
 	const rounds = 4
-	coarse, fine := c.binNumbers()
-	for i, f := range c.fields {
-		if f.left || c.doubts(f) || f.Type == typeText {
+	measured := make([]single, len(c.fields))
+	c.each(len(measured), func(c *chooser, i int) {
+		if f := c.fields[i]; !f.left && !c.doubts(f) && f.Type != typeText {
+			measured[i] = c.measureSingle(i)
+		}
+	})
+	for i, one := range measured {
+		if one.of == nil {
 			continue
 		}
-		one := coarse[i]
-		if f.Type != typeNumeric {
-			one = c.s.categories(f)
-		}
-		gain, penalty := c.model.gain(one)
-		if f.unsure {
-			exact, _ := c.model.gain(c.s.categories(f))
-			bins, _ := c.model.gain(fine[i])
-			c.fields[i].beatsBins = exact > bins+gainMin
-		}
-		singles = append(singles, candidate{coded: one, of: []int{i}, gain: gain, rated: c.rated(one)})
-		if gain > 0 {
-			c.model.add(one, max(penalty, 2))
+		c.fields[i].beatsBins = one.beatsBins
+		singles = append(singles, one.candidate)
+		if one.gain > 0 {
+			c.model.add(one.coded, max(one.penalty, 2))
 		}
 	}
 	for range rounds {
@@ -142,7 +161,8 @@ func (c *chooser) fitSingles() (singles []candidate) {
 			price += gainMin
 		}
 	}
-	for i, bins := range fine {
+	for i, one := range measured {
+		bins := one.fine
 		if gain, penalty := c.model.gain(bins); gain > price {
 			c.model.keep(bins, penalty)
 			c.refine(&c.fields[i], price)
@@ -198,7 +218,7 @@ func (c *chooser) settleNumbers(singles []candidate) []candidate {
 		exact := c.s.categories(f)
 		var own, trend bool
 		if f.unsure {
-			own, trend = f.of.levels(c.s).effects(c.s, f.of)
+			own, trend = c.s.effects(f.of)
 		}
 		gain, penalty := c.model.gain(exact)
 		rare, binned := c.mostlyRare(exact), exact.values > job.DefaultBins
@@ -237,6 +257,31 @@ func (c *chooser) mayCross(both coded) bool {
 	return 1-c.rareShare(both, 1) >= recurMin
 }
 
+func fieldsOfBoth(a, b candidate) []int {
+	return slices.Sorted(slices.Values(slices.Concat(a.of, b.of)))
+}
+
+// tryCross returns the cross of a candidate with one more field, or one of no fields unless it gains more than gainMin.
+func (c *chooser) tryCross(from, member candidate, gainMin float64) candidate {
+	of := fieldsOfBoth(from, member)
+	if !slices.ContainsFunc(of, c.needsCrosses) {
+		return candidate{}
+	}
+	both := from.with(member.coded)
+	if 100*both.values <= 103*max(from.values, member.values) || !c.mayCross(both) { // a field that the others nearly determine adds nothing
+		return candidate{}
+	}
+	gain, _ := c.model.gain(both)
+	if gain <= gainMin {
+		return candidate{}
+	}
+	cross := candidate{coded: both, of: of, gain: gain, rated: c.rated(both)}
+	if len(of) == 2 {
+		cross.pair = []coded{from.coded, member.coded}
+	}
+	return cross
+}
+
 // findCrosses adds one cross after the other, always the one that gains most. It tries all pairs of the fields that say
 // most alone, and every chosen cross with one more of them.
 func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
@@ -252,31 +297,22 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 	if c.s.clock != nil {
 		gainMin *= agingPrice
 	}
-	extend := func(from candidate) {
-		for _, m := range members {
-			of := slices.Sorted(slices.Values(slices.Concat(from.of, m.of)))
-			if key := fmt.Sprint(of); len(of) <= orderMax && !slices.Contains(from.of, m.of[0]) && !tried[key] {
-				tried[key] = true
-				if !slices.ContainsFunc(of, c.needsCrosses) {
-					continue
-				}
-				both := from.with(m.coded)
-				if 100*both.values <= 103*max(from.values, m.values) || !c.mayCross(both) { // a field that the others nearly determine adds nothing
-					continue
-				}
-				if gain, _ := c.model.gain(both); gain > gainMin {
-					cross := candidate{coded: both, of: of, gain: gain, rated: c.rated(both)}
-					if len(of) == 2 {
-						cross.pair = []coded{from.coded, m.coded}
-					}
-					open = append(open, cross)
+	extend := func(bases ...candidate) {
+		var untried [][2]candidate
+		for _, from := range bases {
+			for _, m := range members {
+				of := fieldsOfBoth(from, m)
+				if key := fmt.Sprint(of); len(of) <= orderMax && !slices.Contains(from.of, m.of[0]) && !tried[key] {
+					tried[key] = true
+					untried = append(untried, [2]candidate{from, m})
 				}
 			}
 		}
+		crosses := make([]candidate, len(untried))
+		c.each(len(untried), func(c *chooser, i int) { crosses[i] = c.tryCross(untried[i][0], untried[i][1], gainMin) })
+		open = append(open, slices.DeleteFunc(crosses, func(cross candidate) bool { return cross.of == nil })...)
 	}
-	for _, m := range members {
-		extend(m)
-	}
+	extend(members...)
 	for gained := 0.0; len(chosen) < crossesMax && len(open) > 0; {
 		// Gains fall as the model grows, so only the leader's has to be up to date.
 		slices.SortStableFunc(open, byGain)

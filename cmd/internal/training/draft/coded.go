@@ -89,21 +89,16 @@ type codedNumbers struct {
 }
 
 func (s *sample) codedNumbers(f field) codedNumbers {
-	if known, ok := s.amounts[f.of]; ok {
-		return known
-	}
-	a := codedNumbers{coded: f.of.coded.at(s.rows)}
-	for i, code := range a.codes {
-		if int(code) == len(a.numbers) {
-			a.numbers = append(a.numbers, f.of.amount(f.of.texts[s.rows[i]]))
+	return s.amounts.get(f.of, func() codedNumbers {
+		a := codedNumbers{coded: f.of.coded.at(s.rows)}
+		for i, code := range a.codes {
+			if int(code) == len(a.numbers) {
+				a.numbers = append(a.numbers, f.of.amount(f.of.texts[s.rows[i]]))
+			}
 		}
-	}
-	a.quantiles = sync.OnceValue(func() func(int) []float32 { return dataset.QuantilesOfCounts(a.numbers, a.sizes()) })
-	if s.amounts == nil {
-		s.amounts = map[*column]codedNumbers{}
-	}
-	s.amounts[f.of] = a
-	return a
+		a.quantiles = sync.OnceValue(func() func(int) []float32 { return dataset.QuantilesOfCounts(a.numbers, a.sizes()) })
+		return a
+	})
 }
 
 func (a codedNumbers) edges(bins int) []float32 {

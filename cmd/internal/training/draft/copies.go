@@ -10,17 +10,23 @@ func (d *Draft) dropCopies(s *sample) {
 	if len(s.rows) < enough { // columns agree by chance
 		return
 	}
+	plain := func(f field) bool { return !f.left && !f.several() && f.Part == "" }
+	all := s.categoriesOf(d.fields, plain) // numbered as they first occur, whatever their names
+	patterns := make([]uint64, len(all))
+	each(len(all), func(i int) {
+		var pattern uint64
+		for _, code := range all[i].codes {
+			pattern = pattern*0x9e3779b97f4a7c15 + uint64(code)
+		}
+		patterns[i] = pattern
+	})
 	originals := map[uint64][]field{}
 	for _, ids := range []bool{true, false} {
 		for i, f := range d.fields {
-			if f.left || f.several() || f.Part != "" || ids != (f.of.hint() == idHint) {
+			if !plain(f) || ids != (f.of.hint() == idHint) {
 				continue
 			}
-			var pattern uint64
-			codes := s.categories(f).codes // numbered as they first occur, whatever their names
-			for _, code := range codes {
-				pattern = pattern*0x9e3779b97f4a7c15 + uint64(code)
-			}
+			codes, pattern := all[i].codes, patterns[i]
 			at := slices.IndexFunc(originals[pattern], func(other field) bool {
 				if f.Type == typeNumeric {
 					return other.Type == f.Type && slices.Equal(f.of.texts, other.of.texts)

@@ -10,7 +10,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -61,24 +60,22 @@ type Draft struct {
 func columnsOf(t *dataset.Table, format string) []*column {
 	columns := make([]*column, len(t.Columns))
 	texts := make([][]string, len(t.Columns))
-	for i := range texts {
-		texts[i] = make([]string, 0, len(t.Rows))
-	}
-	for rows := range slices.Chunk(t.Rows, 128) { // so many stay in a near cache while their columns are read
-		for i := range texts {
-			for _, row := range rows {
-				texts[i] = append(texts[i], strings.TrimSpace(row[i]))
+	each(len(texts), func(i int) { texts[i] = make([]string, len(t.Rows)) })
+	const near = 128 // so many records stay in a near cache while their columns are read
+	eachRange(len(t.Rows), func(lo, hi int) {
+		for rows := range slices.Chunk(t.Rows[lo:hi], near) {
+			for i, column := range texts {
+				for r, row := range rows {
+					column[lo+r] = strings.TrimSpace(row[i])
+				}
 			}
+			lo += len(rows)
 		}
-	}
-	var all sync.WaitGroup
-	for i, name := range t.Columns {
-		all.Go(func() {
-			columns[i] = newColumn(name, t.Stored[i], texts[i])
-			columns[i].json, columns[i].records = format == job.FormatJSONL, t.Estimated
-		})
-	}
-	all.Wait()
+	})
+	each(len(columns), func(i int) {
+		columns[i] = newColumn(t.Columns[i], t.Stored[i], texts[i])
+		columns[i].json, columns[i].records = format == job.FormatJSONL, t.Estimated
+	})
 	return columns
 }
 
@@ -207,6 +204,11 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 			return fmt.Errorf("--type names the column %q, but the columns that can be read are %s", name, names(columns))
 		}
 	}
+	each(len(columns), func(i int) { // the sample keeps these for wholeField
+		if c := columns[i]; c.numeric() && c.whole && len(c.counts) > 2 && !d.isLabel(c) && o.Types[c.name] == "" {
+			s.effects(c)
+		}
+	})
 	group := columnNamed(columns, d.data.Group)
 	spare := spareTimes(columns, t, columnNamed(columns, d.clock))
 	for _, c := range columns {
@@ -276,9 +278,12 @@ func (d *Draft) divide(columns []*column, tables Tables, o Options) (s *sample, 
 	for _, c := range others {
 		later[c.name] = c
 	}
-	for i := 0; i < len(columns) && cut; i++ {
-		c := columns[i]
-		later[c.name] = newColumn(c.name, c.stored, pick(c.texts, valid))
+	if cut {
+		newest := make([]*column, len(columns))
+		each(len(columns), func(i int) { newest[i] = newColumn(columns[i].name, columns[i].stored, pick(columns[i].texts, valid)) })
+		for _, c := range newest {
+			later[c.name] = c
+		}
 	}
 	if cut || clock != nil && clock.precedes(later[clock.name]) {
 		s.clock = clock
@@ -325,17 +330,23 @@ func (d *Draft) clockOf(columns, later []*column, o Options) (*column, error) {
 
 // dropUnknown leaves out the categories whose values in validation training hardly ever has.
 func (d *Draft) dropUnknown(s *sample, later map[string]*column) {
-	for i, f := range d.fields {
+	shares, inside := make([]float64, len(d.fields)), make([]bool, len(d.fields))
+	each(len(d.fields), func(i int) {
+		f := d.fields[i]
 		if f.left || f.given || f.Part != "" || f.Type == typeNumeric && !f.unsure || f.several() {
-			continue
+			return
 		}
 		var values []string
 		if c := later[f.of.name]; c != nil {
 			values = mapped(c, nil, f.text)
 		}
-		switch share := s.unknown(f, values); {
+		shares[i] = s.unknown(f, values)
+		inside[i] = shares[i] >= unknownMax && f.unsure && !s.outside(f, values)
+	})
+	for i, f := range d.fields {
+		switch share := shares[i]; {
 		case share < unknownMax:
-		case f.unsure && !s.outside(f, values):
+		case inside[i]:
 			d.fields[i].unsure = false
 		default:
 			d.fields[i] = f.leave("%.0f%% of its values in validation are unknown to training", math.Floor(100*share))
@@ -349,9 +360,7 @@ func (d *Draft) warnOfNewIDs(f field, s *sample) {
 	if s.clock == nil || len(s.targets) == 0 || len(f.of.counts) <= rateValues || f.of.name == d.data.Group || f.of.present < rareCount*len(f.of.counts) {
 		return
 	}
-	s = new(*s)
-	s.clock = nil // folds by time would have only new values too
-	m := newAdditive(s.targets, s.folds(d.fields))
+	m := newAdditive(s.targets, s.timelessFolds(d.fields)) // folds by time would have only new values too
 	if gain, _ := m.gain(s.categories(f)); gain > max(gainMin, 5*gainShare*m.constant) {
 		d.warn("%s is important, but %s; %s", quote(f.Name), f.why, dataset.NewIDsAdvice)
 	}

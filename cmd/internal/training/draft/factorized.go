@@ -28,13 +28,14 @@ func (m *additive) factorizedGain(a, b, both coded) (gain float64) {
 	if a.values < b.values {
 		a, b = b, a
 	}
-	for _, penalty := range penalties[:2] {
+	var gains [2]float64
+	each(len(gains), func(j int) {
 		var slope, bend [factorsMax]float64
 		for _, o := range m.outputs {
 			for k := range uint8(folds) {
 				cells := m.cells(o, k, a, b, both)
 				for rank := range factorsMax {
-					addFactor(cells, [2]int{a.values, b.values}, penalty, rank)
+					addFactor(cells, [2]int{a.values, b.values}, penalties[j], rank)
 					for _, c := range cells {
 						slope[rank] += float64(c.held.residual * c.effect)
 						bend[rank] += float64(c.held.curvature * c.effect * c.effect)
@@ -43,10 +44,10 @@ func (m *additive) factorizedGain(a, b, both coded) (gain float64) {
 			}
 		}
 		for rank := range factorsMax {
-			gain = max(gain, newtonGain(slope[rank], bend[rank]))
+			gains[j] = max(gains[j], newtonGain(slope[rank], bend[rank]))
 		}
-	}
-	return gain
+	})
+	return max(gains[0], gains[1])
 }
 
 func (m *additive) cells(o *output, fold uint8, a, b, both coded) []cell {

@@ -22,14 +22,19 @@ func (d *Draft) findLeaks(columns []*column, types map[string]string) {
 	for _, l := range d.labels {
 		outcome := l.outcomes()
 		p := newProbe(l, outcome)
-		var rest []clue
-		for _, c := range columns {
+		suspects := slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
 			kind := types[c.name]
-			if d.isLabel(c) || d.hasRole(c) && kind == "" || kind == typeDrop && !c.isTime() { // a dropped time may still order the holdout
-				continue
-			}
-			one, marked := p.clueOf(c), l.markedBy(c, outcome)
-			restates := l.restatedBy(c, outcome) || marked >= 0 && !l.regression() && !l.multiclass()
+			return d.isLabel(c) || d.hasRole(c) && kind == "" || kind == typeDrop && !c.isTime() // a dropped time may still order the holdout
+		})
+		clues, marks, restating := make([]clue, len(suspects)), make([]int, len(suspects)), make([]bool, len(suspects))
+		each(len(suspects), func(i int) {
+			c := suspects[i]
+			clues[i], marks[i] = p.clueOf(c), l.markedBy(c, outcome)
+			restating[i] = l.restatedBy(c, outcome) || marks[i] >= 0 && !l.regression() && !l.multiclass()
+		})
+		var rest []clue
+		for i, c := range suspects {
+			kind, one, marked, restates := types[c.name], clues[i], marks[i], restating[i]
 			switch c.restates = c.restates || restates; {
 			case restates && kind == "":
 			case kind == typeDrop:

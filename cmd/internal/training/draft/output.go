@@ -25,7 +25,6 @@ type output struct {
 	trained [][folds]derivatives
 	held    []derivatives
 
-	room *room
 	// settled is the gain below which a step is not worth a pass over the records.
 	settled float64
 }
@@ -50,7 +49,6 @@ const derivedAtOnce = 128
 func newOutput(of *label, t linear.Target, logit float32, m *additive) *output {
 	n := len(t.Labels)
 	o := &output{of: of, target: t, fold: m.fold, logits: make([]byFold, n), trained: make([][folds]derivatives, n), held: make([]derivatives, n)}
-	o.room = &m.room
 	for own := range o.trains {
 		for k := range uint8(folds) {
 			o.trains[own][k] = float32(indicator(m.trains(k, uint8(own))))
@@ -65,16 +63,16 @@ func floatsOf[Row byFold | [folds]derivatives](rows []Row) []float32 {
 	return unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(rows))), uintptr(len(rows))*unsafe.Sizeof(rows[0])/4)
 }
 
-// sumTrained adds up, for each value and regression, the records that it is trained on. The next call replaces the result.
-func (o *output) sumTrained(c coded) [][folds]derivatives {
-	sums := zeroed(&o.room.trained, c.values)
+// sumTrained adds up, for each value and regression, the records that it is trained on. The next call with the same room replaces the result.
+func (o *output) sumTrained(c coded, room *room) [][folds]derivatives {
+	sums := zeroed(&room.trained, c.values)
 	kernel.ScatterRows(floatsOf(sums), 2*folds, floatsOf(o.trained[:len(c.codes)]), 2*folds, c.codes)
 	return sums
 }
 
 // sumHeld adds up the records that it predicts.
-func (o *output) sumHeld(c coded) [][folds]derivatives {
-	sums := zeroed(&o.room.held, c.values)
+func (o *output) sumHeld(c coded, room *room) [][folds]derivatives {
+	sums := zeroed(&room.held, c.values)
 	fold, held := o.fold[:len(c.codes)], o.held[:len(c.codes)]
 	for i, v := range c.codes {
 		if k := fold[i]; k < folds {
@@ -85,10 +83,10 @@ func (o *output) sumHeld(c coded) [][folds]derivatives {
 }
 
 // step is linear.Regression.Step for features of which each record has exactly one. It leaves weights that have settled.
-func (o *output) step(codes []int32, weights []byFold, penalty float32) {
-	steps := zeroed(&o.room.steps, len(weights))
+func (o *output) step(codes []int32, weights []byFold, penalty float32, room *room) {
+	steps := zeroed(&room.steps, len(weights))
 	gain := 0.0
-	sums := o.sumTrained(coded{codes, len(weights)})
+	sums := o.sumTrained(coded{codes, len(weights)}, room)
 	for v := range sums {
 		for k, sum := range &sums[v] {
 			slope := sum.residual - float32(penalty*weights[v][k])
@@ -108,9 +106,13 @@ func (o *output) step(codes []int32, weights []byFold, penalty float32) {
 
 // move adds the step of its value to the logits of each record, and computes the derivatives.
 func (o *output) move(codes []int32, steps []byFold) {
+	eachRange(len(codes), func(lo, hi int) { o.moveRange(codes, steps, lo, hi) })
+}
+
+func (o *output) moveRange(codes []int32, steps []byFold, lo, hi int) {
 	var piece [derivedAtOnce]byFold
-	for lo := 0; lo < len(codes); lo += len(piece) {
-		some := piece[:min(len(piece), len(codes)-lo)]
+	for ; lo < hi; lo += len(piece) {
+		some := piece[:min(len(piece), hi-lo)]
 		for i, v := range codes[lo:][:len(some)] {
 			some[i] = steps[v]
 		}

@@ -24,7 +24,7 @@ func TestFoldsSideBySideHaveTheBitsOfSeparateRegressions(t *testing.T) {
 		o := newOutput(nil, target, 0.1, m)
 		var all [values]byFold
 		for range 3 {
-			o.step(codes, all[:], 1)
+			o.step(codes, all[:], 1, new(room))
 		}
 		for k := range uint8(folds) {
 			alone := linear.New(target, 0.1, func(i int) bool { return !m.trains(k, m.fold[i]) })

@@ -143,7 +143,9 @@ func (p *probe) pairs(clues []clue) (found []pair) {
 		return cmp.Or(cmp.Compare(indicator(b.time), indicator(a.time)), cmp.Compare(a.unexplained, b.unexplained))
 	})
 	clues = clues[:min(len(clues), pairedMax)]
-	for i, a := range clues {
+	withLater := make([][]pair, len(clues))
+	each(len(clues), func(i int) {
+		a := clues[i]
 		for _, b := range clues[i+1:] {
 			both, limit := pair{a, b, p.together(a, b)}, p.limit
 			if b.time && b.mostlyAfter(a) {
@@ -153,10 +155,11 @@ func (p *probe) pairs(clues []clue) (found []pair) {
 				limit = timeLeak
 			}
 			if both.unexplained < min(limit, a.unexplained/2.5, b.unexplained/2.5) {
-				found = append(found, both)
+				withLater[i] = append(withLater[i], both)
 			}
 		}
-	}
+	})
+	found = slices.Concat(withLater...)
 	slices.SortStableFunc(found, func(a, b pair) int { return cmp.Compare(a.unexplained, b.unexplained) })
 	named := map[*column]bool{}
 	return slices.DeleteFunc(found, func(x pair) bool {

@@ -3,6 +3,7 @@ package draft
 import (
 	"math"
 	"math/bits"
+	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 )
@@ -56,29 +57,33 @@ func (d *Draft) proposeMinCount(s *sample) {
 	if s.records < enoughRecords || len(s.targets) != 1 || s.clock != nil { // in a log, every new id begins as a rare one
 		return
 	}
+	fields := slices.DeleteFunc(slices.Clone(d.fields), func(f field) bool {
+		return f.left || f.of == nil || f.Type == typeNumeric || f.Statistic != ""
+	})
+	if slices.ContainsFunc(fields, field.several) {
+		return
+	}
+	sizes, bands := make([][]int, len(fields)), make([][rareBands]covariance, len(fields))
+	each(len(fields), func(i int) {
+		values := s.categories(fields[i])
+		sizes[i] = values.sizes()
+		bands[i] = covariances(values, sizes[i], s.targets[0])
+	})
 	var pooled [rareBands]covariance
 	var saved [rareBands]int
 	silent := rareBands // how many bands have no signal
-	for _, f := range d.fields {
-		if f.left || f.of == nil || f.Type == typeNumeric || f.Statistic != "" {
-			continue
-		}
-		if f.several() {
-			return
-		}
-		values := s.categories(f)
-		sizes := values.sizes()
+	for i := range fields {
 		var records [rareBands]int
-		for _, n := range sizes {
+		for _, n := range sizes[i] {
 			for band := bandOf(n); band < rareBands; band++ {
 				records[band] += n
 				saved[band]++
 			}
 		}
-		for band, c := range covariances(values, sizes, s.targets[0]) {
+		for band, c := range bands[i] {
 			pooled[band].add(c)
 			// The test misses values that matter only in pairs, so no field may lose nearly all its rows.
-			if c.exceeds(signalSigmas+1) || 10*records[band] > 9*len(values.codes) {
+			if c.exceeds(signalSigmas+1) || 10*records[band] > 9*len(s.rows) {
 				silent = min(silent, band)
 			}
 		}

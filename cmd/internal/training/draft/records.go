@@ -15,12 +15,13 @@ func keepRecords(columns []*column, keep func(record int) bool) {
 	if len(rows) == n {
 		return
 	}
-	for _, c := range columns {
+	each(len(columns), func(i int) {
+		c := columns[i]
 		if c.texts, c.records = pick(c.texts, rows), c.records*int64(len(rows))/int64(n); c.marks != nil {
 			c.marks = pick(c.marks, rows)
 		}
 		c.count()
-	}
+	})
 }
 
 func upTo(n int) []int {
@@ -80,11 +81,14 @@ func (d *Draft) skipTotals(columns []*column) {
 // combined codes the combinations of several values, in n records.
 func combined(n int, parts []coded) coded {
 	hashes := make([]uint64, n) // of 64 bits, so that no two combinations of a sample share one
-	for _, part := range parts {
-		for i, code := range part.codes {
-			hashes[i] = random.Word(hashes[i], uint64(code))
+	eachRange(n, func(lo, hi int) {
+		some := hashes[lo:hi]
+		for _, part := range parts {
+			for i, code := range part.codes[lo:hi] {
+				some[i] = random.Word(some[i], uint64(code))
+			}
 		}
-	}
+	})
 	return hashed(n, func(i int) int { return int(hashes[i]) })
 }
 
@@ -115,9 +119,7 @@ func (d *Draft) skipDuplicates(columns []*column, types map[string]string) {
 	if expected := differing * float64(equal); expected < 3 || 4*float64(whole.values-content.values) > expected || n > naturalRepeats*content.values {
 		return
 	}
-	for i, f := range features {
-		features[i].codes = pick(f.codes, shuffled(n, i))
-	}
+	each(len(features), func(i int) { features[i].codes = pick(features[i].codes, shuffled(n, i)) })
 	if byChance := n - combined(n, features).values; 2*byChance > equal {
 		return
 	}

@@ -16,10 +16,11 @@ type sample struct {
 	group   *column // whose values the holdout keeps whole, or nil
 	records int64   // about how many the training files have
 	clock   *column // by which the validation records are newer than these, or nil
-	// These keep the results of the methods categories, codedNumbers and column.levels.
-	coded   map[reading]coded
-	amounts map[*column]codedNumbers
-	levels  map[*column]levels
+	// These keep the results of the methods categories, codedNumbers, column.levels and effects.
+	coded    memo[reading, coded]
+	amounts  memo[*column, codedNumbers]
+	levels   memo[*column, levels]
+	effectOf memo[*column, effects]
 }
 
 func (s *sample) clockName() string {
@@ -38,22 +39,28 @@ type reading struct {
 // categories codes the values of a field that reads a column, in the order in which they first occur. The caller must
 // not change the result.
 func (s *sample) categories(f field) coded {
-	c, key := f.of, reading{f.of, f.Part, f.TimeFormat}
-	if known, ok := s.coded[key]; ok {
-		return known
-	}
-	codes := pick(c.codes, s.rows)
-	if slices.ContainsFunc(c.distinct, func(t string) bool { return f.text(t) != t }) {
-		values := codedBy(len(c.distinct), func(i int) string { return f.text(c.distinct[i]) })
-		for i, code := range codes {
-			codes[i] = values.codes[code]
+	c := f.of
+	return s.coded.get(reading{c, f.Part, f.TimeFormat}, func() coded {
+		codes := pick(c.codes, s.rows)
+		if slices.ContainsFunc(c.distinct, func(t string) bool { return f.text(t) != t }) {
+			values := codedBy(len(c.distinct), func(i int) string { return f.text(c.distinct[i]) })
+			for i, code := range codes {
+				codes[i] = values.codes[code]
+			}
 		}
-	}
-	if s.coded == nil {
-		s.coded = map[reading]coded{}
-	}
-	s.coded[key] = recoded(codes, len(c.distinct))
-	return s.coded[key]
+		return recoded(codes, len(c.distinct))
+	})
+}
+
+// categoriesOf returns the categories of those fields that pass a test, and nothing for the others.
+func (s *sample) categoriesOf(fields []field, test func(field) bool) []coded {
+	all := make([]coded, len(fields))
+	each(len(fields), func(i int) {
+		if test(fields[i]) {
+			all[i] = s.categories(fields[i])
+		}
+	})
+	return all
 }
 
 // numbers returns the values of a numeric field; NaN is missing.
@@ -63,22 +70,23 @@ func (s *sample) numbers(f field) []float64 { return mapped(f.of, s.rows, f.of.a
 const naturalRepeats = 20
 
 // folds deals out the records for cross-validation. With a clock the folds are periods, each of which is predicted from
-// the earlier ones. Otherwise groups stay in one fold, and so do equal records unless there are few different ones.
+// the earlier ones.
 func (s *sample) folds(fields []field) []uint8 {
+	if s.clock != nil {
+		return s.clock.periodsOf(s.rows)
+	}
+	return s.timelessFolds(fields)
+}
+
+// timelessFolds is folds without a clock. Groups stay in one fold, and so do equal records unless there are few different ones.
+func (s *sample) timelessFolds(fields []field) []uint8 {
 	n := len(s.rows)
 	fold := func(i int) int { return i % folds }
-	switch {
-	case s.clock != nil:
-		return s.clock.periodsOf(s.rows)
-	case s.group != nil:
+	if s.group != nil {
 		fold = func(i int) int { return int(s.group.codes[s.rows[i]] % folds) }
-	default:
-		var parts []coded
-		for _, f := range fields {
-			if !f.left {
-				parts = append(parts, s.categories(f))
-			}
-		}
+	} else {
+		parts := s.categoriesOf(fields, func(f field) bool { return !f.left })
+		parts = slices.DeleteFunc(parts, func(part coded) bool { return part.codes == nil })
 		if whole := combined(n, parts); n <= naturalRepeats*whole.values {
 			fold = func(i int) int { return int(whole.codes[i] % folds) }
 		}

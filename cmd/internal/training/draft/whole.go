@@ -17,22 +17,16 @@ type level struct {
 type levels []level
 
 func (c *column) levels(s *sample) levels {
-	all, known := s.levels[c]
-	if known {
-		return all
-	}
-	all = make(levels, 0, len(c.distinct))
-	for code, n := range (coded{pick(c.codes, s.rows), len(c.distinct)}).sizes() {
-		if t := c.distinct[code]; t != "" && n > 0 {
-			all = append(all, level{number(t), n, code})
+	return s.levels.get(c, func() levels {
+		all := make(levels, 0, len(c.distinct))
+		for code, n := range (coded{pick(c.codes, s.rows), len(c.distinct)}).sizes() {
+			if t := c.distinct[code]; t != "" && n > 0 {
+				all = append(all, level{number(t), n, code})
+			}
 		}
-	}
-	slices.SortFunc(all, func(a, b level) int { return cmp.Or(cmp.Compare(a.value, b.value), a.code-b.code) })
-	if s.levels == nil {
-		s.levels = map[*column]levels{}
-	}
-	s.levels[c] = all
-	return all
+		slices.SortFunc(all, func(a, b level) int { return cmp.Or(cmp.Compare(a.value, b.value), a.code-b.code) })
+		return all
+	})
 }
 
 // share is the part of the records whose level passes a test.
@@ -125,21 +119,27 @@ func (ls levels) ranked() bool {
 	return 2*first.n >= 3*middle.n && last.n >= frequentLevel && last.value-first.value == float64(len(ls)-1)
 }
 
-// effects says how any label depends on the numbers of a column. own: a value has a mean label that its neighbors do
+// effects say how any label depends on the numbers of a column. own: a value has a mean label that its neighbors do
 // not share, as an id has. trend: whole ranges of values differ by more than that explains, as those of an amount do.
-func (ls levels) effects(s *sample, c *column) (own, trend bool) {
-	for _, t := range s.targets {
-		ordered := make([]tally, 0, len(ls))
-		all := t.tallies(coded{pick(c.codes, s.rows), len(c.distinct)})
-		for _, l := range ls {
-			if all[l.code].n > 0 {
-				ordered = append(ordered, all[l.code])
+type effects struct{ own, trend bool }
+
+func (s *sample) effects(c *column) (own, trend bool) {
+	found := s.effectOf.get(c, func() (found effects) {
+		ls := c.levels(s)
+		for _, t := range s.targets {
+			ordered := make([]tally, 0, len(ls))
+			all := t.tallies(coded{pick(c.codes, s.rows), len(c.distinct)})
+			for _, l := range ls {
+				if all[l.code].n > 0 {
+					ordered = append(ordered, all[l.code])
+				}
 			}
+			own, trend := t.effects(ordered)
+			found = effects{found.own || own, found.trend || trend}
 		}
-		o, tr := t.effects(ordered)
-		own, trend = own || o, trend || tr
-	}
-	return own, trend
+		return found
+	})
+	return found.own, found.trend
 }
 
 func (t *target) effects(ls []tally) (own, trend bool) {
@@ -180,7 +180,7 @@ func (t *target) effects(ls []tally) (own, trend bool) {
 // depends on them, and by the column's name.
 func (c *column) wholeField(f field, s *sample) field {
 	ls, hint := c.levels(s), c.hint()
-	own, trend := ls.effects(s, c)
+	own, trend := s.effects(c)
 	unsure := f.asNumber()
 	unsure.unsure = true
 	switch {

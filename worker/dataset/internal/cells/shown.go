@@ -6,6 +6,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/apache/arrow/go/v17/arrow"
@@ -31,10 +32,11 @@ func ShownOf(a arrow.Array) func(r int) string {
 
 // ShowRows sets dst[i*stride] to what Shown returns for rows[i]. The results share one allocation.
 func ShowRows(dst []string, stride int, a arrow.Array, rows []int) {
-	joined, ends := make([]byte, 0, 2048), make([]int, 0, 128) // on the stack, unless they grow
-	if plain, ok := a.(*array.Binary); ok && plain.NullN() == 0 {
+	room := shownRooms.Get().(*[]byte)
+	joined, ends := (*room)[:0], make([]int, 0, 128)
+	if add := plainText(a); add != nil {
 		for _, r := range rows {
-			joined = append(append(joined, plain.Value(r)...), ' ') // or two halves of a letter could pass for one
+			joined = append(add(joined, r), ' ') // or two halves of a letter could pass for one
 			ends = append(ends, len(joined))
 		}
 	}
@@ -50,6 +52,32 @@ func ShowRows(dst []string, stride int, a arrow.Array, rows []int) {
 		dst[i*stride] = all[from : end-1]
 		from = end
 	}
+	*room = joined
+	shownRooms.Put(room)
+}
+
+var shownRooms = sync.Pool{New: func() any { return new([]byte) }}
+
+// plainText returns what appends a value as Shown has it, provided that it is UTF-8. It returns nil unless an array has texts
+// or the usual integers, and no null.
+func plainText(a arrow.Array) func(dst []byte, r int) []byte {
+	if a.NullN() > 0 {
+		return nil
+	}
+	switch a := a.(type) {
+	case *array.Int64:
+		return func(dst []byte, r int) []byte { return strconv.AppendInt(dst, a.Value(r), 10) }
+	case *array.Int32:
+		return func(dst []byte, r int) []byte { return strconv.AppendInt(dst, int64(a.Value(r)), 10) }
+	case *array.Dictionary:
+		if entry := plainText(a.Dictionary()); entry != nil {
+			return func(dst []byte, r int) []byte { return entry(dst, a.GetValueIndex(r)) }
+		}
+	}
+	if text := TextOf(a); text != nil {
+		return func(dst []byte, r int) []byte { return append(dst, text(r)...) }
+	}
+	return nil
 }
 
 // shown also reports whether the text is JSON as it stands.
