@@ -15,6 +15,8 @@ type Linear struct {
 
 	x      []float32 // [n, In], the caller's
 	goesOn bool
+	// deferred gets the gradients of the tensors, unless it is nil.
+	deferred *Deferred
 	// Of a layer that only scores (see Weights): its weights, and how many of the first inputs of the
 	// next Forward are the same in all samples.
 	packed *gemm.Packed
@@ -85,6 +87,11 @@ func (l *Linear) Graph(g *graph.Graph, x, w, b graph.Value) graph.Value {
 // Backward overwrites dw [Out, In] = dy^T x, db [Out] = sum of dy over samples
 // in ascending order, and, unless dx is nil, dx [n, In] = dy w; dy is [n, Out].
 func (l *Linear) Backward(dx, dw, db, dy, w []float32) {
+	if l.deferred != nil {
+		l.deferred.terms = append(l.deferred.terms, term{l.In, l.Out, l.x, dy, dw, db})
+		l.inputGrad(dx, dy, w)
+		return
+	}
 	if !l.goesOn {
 		clear(db)
 	}
@@ -102,6 +109,8 @@ func (l *Linear) backward(dx, dw, dy, w []float32) {
 		return
 	}
 	if l.narrowed != nil {
+		l.narrowed.inner.goesOn = l.goesOn
+		l.goesOn = false
 		l.narrowed.backward(dx, dw, dy)
 		return
 	}
@@ -111,7 +120,13 @@ func (l *Linear) backward(dx, dw, dy, w []float32) {
 		l.multiply(true, false, l.Out, l.In, n, dy, l.Out, l.x, l.In, dw, l.In, gemm.Epilogue{})
 	}
 	l.goesOn = false
+	l.inputGrad(dx, dy, w)
+}
+
+// inputGrad overwrites dx, unless that is nil.
+func (l *Linear) inputGrad(dx, dy, w []float32) {
 	if dx != nil {
+		n := len(l.x) / l.In
 		check("input gradient of the linear layer", len(dx), n*l.In)
 		l.multiply(false, false, n, l.In, l.Out, dy, l.Out, w, l.In, dx, l.In, gemm.Epilogue{})
 	}

@@ -153,6 +153,8 @@ type op struct {
 	wholeLanes   bool
 	goOn         func()
 	pieceSamples func() int
+	// deferSums serves Defer. A block with parameters needs it for that.
+	deferSums func(*layer.Deferred)
 }
 
 // call has the operands of a block's forward and backward pass.

@@ -42,6 +42,7 @@ func buildLinear(b *site) (op, error) {
 		o.scorer = l
 	} else {
 		o.goOn = l.Continue
+		o.deferSums = l.Defer
 	}
 	return o, nil
 }

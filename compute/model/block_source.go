@@ -9,6 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/layer"
 )
 
 // The blocks without inputs.
@@ -175,9 +176,14 @@ func pick(out shape, whole int, spans []span) op {
 
 func buildBias(b *site) (op, error) {
 	width, goesOn := cmp.Or(b.Outputs, 1), false
+	var deferred *layer.Deferred
 	return op{shape: flat(width), params: []Param{{Name: b.Name, Shape: []int{width}}},
 		forward: func(c *call) []float32 { return repeat(c.result(), c.p[0], c.n) },
 		backward: func(c *call) {
+			if deferred != nil {
+				deferred.Bias(c.dp[0], c.dy)
+				return
+			}
 			if !goesOn {
 				clear(c.dp[0])
 			}
@@ -187,7 +193,8 @@ func buildBias(b *site) (op, error) {
 		graph: func(g *graph.Graph, p, x []graph.Value) graph.Value {
 			return g.Do("Add", g.Do("Expand", g.Scalar(0), g.Do("Shape", g.Pick(x[0], 1, []int{0}))), p[0])
 		},
-		same: func(*call) int { return width },
-		goOn: func() { goesOn = true },
+		same:      func(*call) int { return width },
+		goOn:      func() { goesOn = true },
+		deferSums: func(d *layer.Deferred) { deferred = d },
 	}, nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/layer"
 )
 
 // network runs a graph of blocks: forward in their order, and backward in the reverse order. That fixes the order in which
@@ -176,6 +177,22 @@ func (m separate) PieceSamples() int {
 		width += v.width()
 	}
 	return max(fewSamples, pieceFloats/width)
+}
+
+// Defer makes every Backward of a Separate model leave the gradients of its tensors to the result. If some block cannot do so, it
+// changes nothing and returns nil.
+func Defer(m Model) *layer.Deferred {
+	s, ok := m.(separate)
+	if !ok || slices.ContainsFunc(s.nodes, func(b *node) bool { return len(b.params) > 0 && b.deferSums == nil }) {
+		return nil
+	}
+	d := new(layer.Deferred)
+	for _, b := range s.nodes {
+		if b.deferSums != nil {
+			b.deferSums(d)
+		}
+	}
+	return d
 }
 
 // pieceFloats is how many inputs fit into the nearest cache beside their gradients.

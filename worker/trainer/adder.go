@@ -23,6 +23,9 @@ type adder struct {
 	// whose lanes are all computed here.
 	branch map[int]int
 
+	// threads may share the tables of one sum.
+	threads int
+
 	// sums is memory for added.rows. Few slots need it at a time, and it is larger than their own rows.
 	sums *spares[[]client.RowGradients]
 
@@ -93,8 +96,7 @@ func (a *adder) meet(s *slot) *slot {
 type added struct {
 	lanes []addedLane
 	// rows are the gradients of all of them, in memory of adder.sums.
-	rows   []client.RowGradients
-	places []int32 // room for addRows
+	rows []client.RowGradients
 }
 
 type addedLane struct {
@@ -119,20 +121,35 @@ func (a *adder) release(s *slot) {
 	}
 }
 
+// adderFloats is the least number of gradients that pays for a thread.
+const adderFloats = 1 << 15
+
+// placePool has room for addRows.
+var placePool = sync.Pool{New: func() any { return new([]int32) }}
+
 // addSlots adds to s what another slot has.
 func (a *adder) addSlots(s, o *slot) {
 	mine, others := s.gradients(), o.gradients()
 	sum := a.sums.take(func() []client.RowGradients { return nil })
 	sum = slices.Grow(sum[:0], len(mine))[:len(mine)]
+	tasks := []func(){func() {
+		for i, d := range s.sent {
+			wire.AddDense(d, o.sent[i], slices.Contains(s.packed, uint16(i)))
+		}
+	}}
+	floats := 0
 	for i := range sum {
-		s.added.places = grow(s.added.places, len(mine[i].Keys)+len(others[i].Keys))
-		addRows(&sum[i], mine[i], others[i], s.added.places)
+		floats += len(mine[i].Values) + len(others[i].Values)
+		tasks = append(tasks, func() {
+			places := placePool.Get().(*[]int32)
+			defer placePool.Put(places)
+			*places = grow(*places, len(mine[i].Keys)+len(others[i].Keys))
+			addRows(&sum[i], mine[i], others[i], *places)
+		})
 	}
+	sideBySide(min(a.threads, floats/adderFloats), tasks)
 	a.release(s)
 	s.added.rows = sum
-	for i, d := range s.sent {
-		wire.AddDense(d, o.sent[i], slices.Contains(s.packed, uint16(i)))
-	}
 	o.eachLane(func(lane int, lossSum float64, samples int) {
 		s.added.lanes = append(s.added.lanes, addedLane{lane, lossSum, samples})
 	})

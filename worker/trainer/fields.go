@@ -34,7 +34,7 @@ type fieldMeasure struct {
 
 // measureFields takes in the samples whose gradients have just been computed, if the step is to be
 // measured. Lane 0 stands for all.
-func (t *Trainer) measureFields(s *slot) {
+func (t *Trainer) measureFields(s *slot, input, dInput [][]float32) {
 	if at := s.step - t.cfg.Start; t.cfg.Fields == nil || s.lane != 0 || at%measureEvery != 0 && bits.OnesCount64(at) != 1 {
 		return
 	}
@@ -46,7 +46,7 @@ func (t *Trainer) measureFields(s *slot) {
 		return
 	}
 	column := max(0, slices.IndexFunc(t.columns, func(c model.Column) bool { return c.Name == model.Embedding }))
-	values, gradients, width := t.input[column], t.dInput[column], t.columns[column].Width
+	values, gradients, width := input[column], dInput[column], t.columns[column].Width
 	n := min(len(values)/(s.data.Fields*width), most-m.samples)
 	for i := range n * s.data.Fields {
 		m.norms[i%s.data.Fields] += math.Sqrt(float64(kernel.SumSquares(values[i*width : (i+1)*width])))

@@ -20,7 +20,7 @@ func TestFieldsAreMeasuredAtSomeSteps(t *testing.T) {
 			for _, piece := range []float32{0, 1} {
 				tr.input = [][]float32{nil, {3, 4, 0, piece}}
 				tr.dInput = [][]float32{nil, {0, 0.5, 0, 0}}
-				tr.measureFields(s)
+				tr.measureFields(s, tr.input, tr.dInput)
 			}
 		}
 	}
@@ -40,6 +40,6 @@ func BenchmarkMeasureFields(b *testing.B) {
 	s := &slot{batch: samples, data: dataset.Batch{N: samples, Fields: fields}}
 	for b.Loop() {
 		s.step += measureEvery
-		tr.measureFields(s)
+		tr.measureFields(s, tr.input, tr.dInput)
 	}
 }

@@ -161,7 +161,7 @@ type span struct {
 
 // sums is a strip of the entries [lo, hi) of the input. An entry is a field of a sample.
 func (p *span) sums(st *strip, lo, hi int) kernel.Sums {
-	scalars := p.unused
+	scalars := p.unused[p.first*p.slot.data.Fields:] // each thread has its own part
 	if st.scalar >= 0 {
 		scalars = p.input[st.scalar]
 	}
@@ -205,7 +205,7 @@ const threadFields = 4
 func (p span) scatter(threads int) {
 	threads = min(threads, p.slot.data.Fields/threadFields)
 	if threads <= 1 || p.slot.index.shared {
-		p.spread(0, p.slot.index.starts[p.first], p.slot.index.starts[p.first+p.n])
+		p.scatterFields(0, p.slot.data.Fields)
 		return
 	}
 	p.slot.offsets() // before the threads ask
@@ -214,6 +214,10 @@ func (p span) scatter(threads int) {
 
 func (p span) scatterFields(lo, hi int) {
 	fields := p.slot.data.Fields
+	if hi-lo == fields {
+		p.spread(0, p.slot.index.starts[p.first], p.slot.index.starts[p.first+p.n])
+		return
+	}
 	offsets := p.slot.offsets()[p.first*fields:]
 	for i := range p.n {
 		p.spread(i*fields+lo, offsets[i*fields+lo], offsets[i*fields+hi])

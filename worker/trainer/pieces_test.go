@@ -93,3 +93,49 @@ func TestThreadsOfALaneKeepItsBits(t *testing.T) {
 		}
 	}
 }
+
+// teamLane returns the gradients of a lane that so many threads compute, and the number of its parts.
+func teamLane(t *testing.T, sets []string, n, threads int, whole bool) (grads []float32, parts int) {
+	t.Helper()
+	j, err := job.Parse("bench.yaml", []byte(benchJob), sets)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tr := benchTrainer(t, j)
+	if whole {
+		tr.separate, tr.lines = nil, nil
+	}
+	if _, err := tr.team(1, threads); err != nil {
+		t.Fatal(err)
+	}
+	computed(t, tr, n/2) // nothing of an earlier lane may remain
+	_, grads = computed(t, tr, n)
+	return grads, len(tr.parts)
+}
+
+func TestALaneHasTheSameBitsOnAnyNumberOfThreads(t *testing.T) {
+	const deep = "spec.model={name: deepfm, embedding_dim: 18, hidden: [133, 16], batch_norm: false, dropout: 0.2}"
+	for _, c := range []struct {
+		sets    []string
+		divides bool
+	}{
+		{[]string{deep, "spec.train.positive_weight=3"}, true},
+		{[]string{"spec.model={name: lr}"}, true},
+		{[]string{"spec.model={name: fm, embedding_dim: 35}"}, true},
+		{[]string{"spec.model={name: dnn, embedding_dim: 4, hidden: [64], batch_norm: false}"}, true},
+		{[]string{"spec.model={name: autoint, embedding_dim: 4, attention_layers: 1}"}, false},
+	} {
+		for _, n := range []int{2, 199, 777} {
+			want, _ := teamLane(t, c.sets, n, 1, true)
+			for _, threads := range []int{1, 2, 7} {
+				got, parts := teamLane(t, c.sets, n, threads, false)
+				if divided := parts > 1; divided != (c.divides && threads > 1) {
+					t.Fatalf("%v: %d threads divide a lane into %d parts", c.sets, threads, parts)
+				}
+				if !slices.EqualFunc(got, want, func(a, b float32) bool { return math.Float32bits(a) == math.Float32bits(b) }) {
+					t.Errorf("%v: %d threads give %d samples other gradients than the whole lane has", c.sets, threads, n)
+				}
+			}
+		}
+	}
+}

@@ -30,6 +30,9 @@ type runCache struct {
 	// buffers outlive a Trainer, which ends at every validation.
 	buffers buffers
 
+	// numbers is held for reading while a lane is being kept, so that the values of its split are not numbered anew. It comes before mu.
+	numbers sync.RWMutex
+
 	mu sync.RWMutex // guards what follows
 	// splits is nil once the records have proved too large.
 	splits map[*dataset.Split]*keptSplit
@@ -44,7 +47,6 @@ type keptSplit struct {
 	places []recordPlace
 	lanes  []*keptLane
 	numbering
-	ofLane []uint32 // scratch of numberInSplit
 	// folds says that values without a row are replaced by common ones, which is right only after the first epoch.
 	folds bool
 	sorting
@@ -154,7 +156,11 @@ type cachedRecords struct {
 	// round is the same for all samples of one pass over the split.
 	round uint64
 	found presence
+	// inSplit has the split's number for each of the slot's values, while the slot is being kept.
+	inSplit []uint32
 }
+
+func (r *cachedRecords) toBeKept() bool { return r.cache != nil && r.found == notKept }
 
 // presence is what the cache has of a slot's records.
 type presence int
@@ -187,7 +193,7 @@ func (t *Trainer) cacheLane(s *slot, lanes int) {
 
 // cacheRows connects the rows [lo, hi) of a split with a cache, which may be nil.
 func (t *Trainer) cacheRows(s *slot, cache *runCache, split *dataset.Split, version uint64, lo, hi int64) {
-	s.records = cachedRecords{cache: cache, split: split, expected: split.Rows(), numbers: s.records.numbers[:0], round: version}
+	s.records = cachedRecords{cache: cache, split: split, expected: split.Rows(), numbers: s.records.numbers[:0], inSplit: s.records.inSplit, round: version}
 	s.records.admitted = t.admittedAt(version)
 	s.records.counted = cache != nil && t.hasCounted(version)
 	for row := lo; cache != nil && row < hi; row++ {
@@ -198,7 +204,7 @@ func (t *Trainer) cacheRows(s *slot, cache *runCache, split *dataset.Split, vers
 // keep puts the samples of a slot into the cache. Their statistics must have been computed.
 func (t *Trainer) keep(s *slot) {
 	r := &s.records
-	if r.cache == nil || r.found != notKept || s.data.N == 0 {
+	if !r.toBeKept() || s.data.N == 0 {
 		return
 	}
 	b, x := &s.data, &s.index
@@ -210,33 +216,51 @@ func (t *Trainer) keep(s *slot) {
 			kept.starts[i] += start
 		}
 	}
-	r.cache.mu.Lock()
-	defer r.cache.mu.Unlock()
-	split := r.cache.admit(s, kept)
+	r.cache.numbers.RLock()
+	defer r.cache.numbers.RUnlock()
+	split := t.numberLane(s, kept)
 	if split == nil {
 		return
 	}
-	before := len(split.values)
-	numbers := t.numberInSplit(s, split, kept)
-	if !r.cache.charge(valueBytes*int64(len(split.values)-before) + openBytes*int64(cap(kept.open))) {
-		return
-	}
-	for i, row := range r.numbers {
-		at := recordPlace{int32(len(split.lanes)), int32(i), kept.starts[i], kept.starts[i+1]}
-		split.places[row] = at
-		kept.packed[at.lo] = b.Labels[i]
-		words, weights := kept.words(at.lo, at.hi)
-		renumber(words, x.words[x.starts[i]:x.starts[i+1]], numbers)
+	// Fresh memory is slow to fill, so the lanes do that at the same time.
+	for i, label := range b.Labels[:b.N] {
+		lo, hi := kept.starts[i], kept.starts[i+1]
+		kept.packed[lo] = label
+		words, weights := kept.words(lo, hi)
+		renumber(words, x.words[x.starts[i]:x.starts[i+1]], r.inSplit)
 		copy(weights, b.Weights[x.starts[i]:])
 	}
-	kept.keepEvents(s, numbers, t.lines.fields)
+	kept.keepEvents(s, r.inSplit, t.lines.fields)
 	appendExtras(&kept.extras, b, 0, b.N)
 	kept.hasExtras = len(b.Targets)+len(b.Dense)+len(b.Samples)+len(b.Groups) > 0
+
+	r.cache.mu.Lock()
+	defer r.cache.mu.Unlock()
+	for i, row := range r.numbers {
+		split.places[row] = recordPlace{int32(len(split.lanes)), int32(i), kept.starts[i], kept.starts[i+1]}
+	}
 	split.lanes = append(split.lanes, kept)
 }
 
-// numberInSplit returns the split's numbers of a slot's values, and sets the open values of its kept lane.
-func (t *Trainer) numberInSplit(s *slot, split *keptSplit, kept *keptLane) []uint32 {
+// numberLane gives a lane its memory, and numbers the values of its slot. It returns their split, or nil if there is no room.
+func (t *Trainer) numberLane(s *slot, kept *keptLane) *keptSplit {
+	cache := s.records.cache
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	split := cache.admit(s, kept)
+	if split == nil {
+		return nil
+	}
+	before := len(split.values)
+	t.numberInSplit(s, split, kept)
+	if !cache.charge(valueBytes*int64(len(split.values)-before) + openBytes*int64(cap(kept.open))) {
+		return nil
+	}
+	return split
+}
+
+// numberInSplit sets the split's numbers of a slot's values, and the open values of its kept lane.
+func (t *Trainer) numberInSplit(s *slot, split *keptSplit, kept *keptLane) {
 	x, fields := &s.index, t.lines.fields
 	settles := make([]bool, len(t.plan.Tables))
 	for table := range settles {
@@ -247,8 +271,8 @@ func (t *Trainer) numberInSplit(s *slot, split *keptSplit, kept *keptLane) []uin
 		kept.open = make([]value, 0, len(x.rowless))
 	}
 	split.reserve(len(x.values))
-	split.ofLane = grow(split.ofLane, len(x.values))
-	numbers := split.ofLane
+	s.records.inSplit = grow(s.records.inSplit, len(x.values))
+	numbers := s.records.inSplit
 	for i := range numbers {
 		numbers[i] = unnumbered
 	}
@@ -263,7 +287,6 @@ func (t *Trainer) numberInSplit(s *slot, split *keptSplit, kept *keptLane) []uin
 		}
 	}
 	split.fillIn(numbers, x.values)
-	return numbers
 }
 
 // admit gives a lane the memory for its packed records, and returns its split, or nil if there is no room. A lane needs all

@@ -1,5 +1,11 @@
 package trainer
 
+import (
+	"runtime"
+
+	"github.com/fathom-train/fathom/compute/gemm"
+)
+
 // When the records of a split come for the second time, its values are numbered anew in the order of their tables and keys.
 // From then on a lane finds its sorted keys by counting, without a hash table or a sort.
 
@@ -15,16 +21,23 @@ type sorting struct {
 
 // sort prepares the split of some records for their recall, if it is time for that.
 func (c *runCache) sort(r *cachedRecords, fields *fieldTables) {
+	c.numbers.Lock()
+	defer c.numbers.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	split := c.splits[r.split]
 	if split == nil || r.round < split.nextRound || split.sortedLanes == len(split.lanes) || split.folds && r.admitted == nil {
 		return
 	}
+	eachLane(split.lanes[split.sortedLanes:], func(lanes []*keptLane) {
+		for _, lane := range lanes {
+			lane.fold(r.admitted, fields)
+		}
+	})
 	for _, lane := range split.lanes[split.sortedLanes:] {
 		before := len(split.values)
 		c.room += openBytes * int64(cap(lane.open))
-		split.decide(lane, r.admitted, fields)
+		split.decide(lane, fields)
 		if !c.charge(valueBytes * int64(len(split.values)-before)) {
 			return
 		}
@@ -33,14 +46,41 @@ func (c *runCache) sort(r *cachedRecords, fields *fieldTables) {
 	split.nextRound = r.round + 1
 }
 
-// decide numbers the open values of a lane.
-func (k *keptSplit) decide(lane *keptLane, known *admitted, fields *fieldTables) {
-	k.reserve(len(lane.open))
-	lane.decided = make([]uint32, len(lane.open))
-	for i, v := range lane.open {
-		lane.decided[i] = k.of(known.fold(v, fields))
+// eachLane divides some lanes among all threads. Training waits meanwhile, so it ignores that the threads are occupied.
+func eachLane(lanes []*keptLane, f func([]*keptLane)) {
+	gemm.Divide(runtime.GOMAXPROCS(0), len(lanes), lanes, func(lanes []*keptLane, lo, hi int) { f(lanes[lo:hi]) })
+}
+
+// fold gives each open value without a row the place of its common row, and leaves the others unnumbered.
+func (k *keptLane) fold(known *admitted, fields *fieldTables) {
+	k.decided = make([]uint32, len(k.open))
+	for i, v := range k.open {
+		k.decided[i] = unnumbered
+		if known.fold(v, fields) != v {
+			k.decided[i] = fields.commonAt[v.field]
+		}
+	}
+}
+
+// decide numbers the open values of a folded lane.
+func (k *keptSplit) decide(lane *keptLane, fields *fieldTables) {
+	k.reserve(len(lane.open) + len(fields.common))
+	k.numberCommon(fields)
+	for i, place := range lane.decided {
+		if place == unnumbered {
+			lane.decided[i] = k.of(lane.open[i])
+		} else {
+			lane.decided[i] = k.common[place]
+		}
 	}
 	lane.open = nil
+}
+
+func (k *keptSplit) numberCommon(fields *fieldTables) {
+	k.common = k.common[:0]
+	for _, v := range fields.common {
+		k.common = append(k.common, k.of(v))
+	}
 }
 
 // sort numbers the values in their order.
@@ -48,32 +88,33 @@ func (k *keptSplit) sort(fields *fieldTables) {
 	numbers := new(valueSorter).sort(nil, k.values, fields)
 	k.slots = nil
 	k.reserve(0)
-	k.common = k.common[:0]
-	for _, v := range fields.common {
-		k.common = append(k.common, k.of(v))
-	}
-	values := uint32(len(k.values))
-	for _, lane := range k.lanes {
-		numbers = numbers[:values]
-		for _, number := range lane.decided {
-			numbers = append(numbers, numbers[number])
+	k.numberCommon(fields)
+	eachLane(k.lanes, func(lanes []*keptLane) {
+		for _, lane := range lanes {
+			lane.renumber(numbers)
 		}
-		for i, hi := range lane.starts[1:] {
-			words, _ := lane.words(lane.starts[i], hi)
-			renumberKept(words, numbers, values)
-		}
-		for _, words := range lane.events {
-			renumberKept(words, numbers, values)
-		}
-		lane.decided = nil
-	}
+	})
 	k.sortedLanes = len(k.lanes)
 }
 
-// renumberKept is renumber in place. The numbers of a lane's open values follow those of the split's values.
-func renumberKept(words, numbers []uint32, values uint32) {
-	for o, w := range words {
-		number := w >> 1
-		words[o] = numbers[number%openNumbers+number/openNumbers*values]<<1 | w&1
+// renumber replaces the split's numbers in a lane by new ones, and so too the places of its open values.
+func (k *keptLane) renumber(numbers []uint32) {
+	for i, number := range k.decided {
+		k.decided[i] = numbers[number]
 	}
+	tables := [...][]uint32{numbers, k.decided}
+	inPlace := func(words []uint32) {
+		for o, w := range words {
+			number := w >> 1
+			words[o] = tables[number/openNumbers][number%openNumbers]<<1 | w&1
+		}
+	}
+	for i, hi := range k.starts[1:] {
+		words, _ := k.words(k.starts[i], hi)
+		inPlace(words)
+	}
+	for _, words := range k.events {
+		inPlace(words)
+	}
+	k.decided = nil
 }

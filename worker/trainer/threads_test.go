@@ -36,6 +36,24 @@ func TestLanesSideBySideAndRelaysKeepTheModel(t *testing.T) {
 	}
 }
 
+// It is not parallel, because the number of threads belongs to the process.
+func TestMoreThreadsThanLanesKeepTheModel(t *testing.T) {
+	defer gemm.SetThreads(1)
+	for _, extra := range []string{"spec.train.pipeline_depth=0", "spec.train.compute=bf16", "spec.embedding.min_count=3"} {
+		sets := []string{extra, "spec.train.lanes=2", "spec.train.batch_size=1200", "spec.model.batch_norm=false"}
+		var hashes []string
+		for _, threads := range []int{1, 2, 9} {
+			gemm.SetThreads(threads)
+			c := newCluster(t, parse(t, sets...), 1)
+			c.trainAll(t, [][]int{{0, 1}}, c.steps())
+			hashes = append(hashes, c.hash())
+		}
+		if hashes[1] != hashes[0] || hashes[2] != hashes[0] {
+			t.Errorf("%s: 1, 2 and 9 threads give the hashes %v", extra, hashes)
+		}
+	}
+}
+
 // Lane 0 is held in the middle of its computation until another lane of the same worker has been pushed.
 func TestAWorkerComputesItsLanesAtOnce(t *testing.T) {
 	gemm.SetThreads(2)
