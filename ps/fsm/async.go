@@ -38,7 +38,9 @@ func (m *model) applyLane(id wire.PushID, f func(*chunk)) {
 	for i := range m.tables {
 		m.stepTable(&m.merge, i, step, nil)
 	}
-	m.stepDense(step, nil)
+	for i := range m.dense {
+		m.stepTensor(&m.merge, i, step, nil)
+	}
 	m.merge.forget()
 	m.lone = nil
 	l.empty(f)

@@ -73,7 +73,7 @@ func TestTablesSideBySideKeepTheirBits(t *testing.T) {
 	if !slices.ContainsFunc(state.model.merges, func(g *merge) bool { return cap(g.sums) >= 2*threadFloats }) {
 		t.Error("no table was large enough to be divided")
 	}
-	if n := len(state.model.merges); n != 2 {
-		t.Errorf("%d threads have updated the two tables", n)
+	if n := len(state.model.merges); n != 4 {
+		t.Errorf("%d of 4 threads have updated the tables and tensors", n)
 	}
 }

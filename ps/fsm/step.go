@@ -27,31 +27,39 @@ func (m *model) step() {
 	img := m.nextImage()
 	m.setTrust()
 	m.keepFactor(step)
-	m.stepTables(step, img)
+	m.stepAll(step, img)
 	m.expire(step.T, img)
-	m.stepDense(step, img)
 	m.merge.forget()
 	m.version++
 	m.reduction.next()
 }
 
-// stepTables updates all tables, side by side if the step is large. img may be nil.
-func (m *model) stepTables(step optim.Step, img *image) {
-	threads := threadsFor(len(m.tables), m.applied(&m.merge).rowFloats())
+// stepAll updates all tensors and tables, side by side if the step is large. img may be nil.
+func (m *model) stepAll(step optim.Step, img *image) {
+	n := len(m.dense) + len(m.tables)
+	update := func(g *merge, i int) {
+		if ti := i - len(m.dense); ti >= 0 {
+			m.stepTable(g, ti, step, img)
+			m.sweep(ti, step.T)
+		} else {
+			m.stepTensor(g, i, step, img)
+		}
+	}
+	work := rowUpdateCost * m.applied(&m.merge).rowFloats()
+	for _, d := range m.dense {
+		work += d.schema.Size / 2
+	}
+	threads := threadsFor(n, work)
 	if threads == 1 {
-		for i := range m.tables {
-			m.stepTable(&m.merge, i, step, img)
-			m.sweep(i, step.T)
+		for i := range n {
+			update(&m.merge, i)
 		}
 		return
 	}
 	for len(m.merges) < threads {
 		m.merges = append(m.merges, new(merge))
 	}
-	sideBySide(threads, len(m.tables), func(thread, i int) {
-		m.stepTable(m.merges[thread], i, step, img)
-		m.sweep(i, step.T)
-	})
+	sideBySide(threads, n, func(thread, i int) { update(m.merges[thread], i) })
 	for _, g := range m.merges {
 		g.forget()
 	}
@@ -128,38 +136,38 @@ func (m *model) merged(g *merge, ti int, start func(rows int) (block int), f fun
 	}
 }
 
-// stepDense updates each dense tensor once, or none when no lane carries any.
-// img may be nil.
-func (m *model) stepDense(step optim.Step, img *image) {
-	if !m.sumDense() {
+// stepTensor updates a dense tensor, unless no lane carries it. img may be nil.
+func (m *model) stepTensor(g *merge, i int, step optim.Step, img *image) {
+	d := m.dense[i]
+	if !m.sumTensor(g, d) || m.schema.Frozen(d.schema.Layer, m.schema.Base+step.T) {
 		return
 	}
-	clip := m.clip()
-	for i, d := range m.dense {
-		if m.schema.Frozen(d.schema.Layer, m.schema.Base+step.T) {
-			continue
-		}
-		if img != nil {
-			img.dense[i] = append(img.dense[i][:0], d.weights()...)
-		}
-		if clip < 1 && !d.running() {
-			kernel.Scale(clip, d.grad)
-		}
-		d.update(step)
+	if img != nil {
+		img.dense[i] = append(img.dense[i][:0], d.weights()...)
 	}
+	if clip := m.clip(); clip < 1 && !d.running() {
+		kernel.Scale(clip, d.grad)
+	}
+	d.update(step)
 }
 
 // sumDense sums the lanes of the dense tensors by their tree and reports whether any
 // lane carries them: one without samples does not.
 func (m *model) sumDense() (any bool) {
-	pushes := m.applied(&m.merge)
 	for _, d := range m.dense {
-		if !m.merge.addTensor(&d.schema, 0, d.grad[:d.schema.floats(true)], pushes.first, pushes.of) {
-			continue
-		}
-		if any = true; d.schema.BF16 {
-			kernel.UnpackBF16(d.grad)
-		}
+		any = m.sumTensor(&m.merge, d) || any
 	}
 	return any
+}
+
+// sumTensor is sumDense for one tensor.
+func (m *model) sumTensor(g *merge, d *tensor) bool {
+	pushes := m.applied(g)
+	if !g.addTensor(&d.schema, 0, d.grad[:d.schema.floats(true)], pushes.first, pushes.of) {
+		return false
+	}
+	if d.schema.BF16 {
+		kernel.UnpackBF16(d.grad)
+	}
+	return true
 }

@@ -9,6 +9,9 @@ import (
 // threadFloats is the least work that pays for another thread.
 const threadFloats = 1 << 15
 
+// rowUpdateCost is the work of updating a number in a row, in times that of reading it.
+const rowUpdateCost = 3
+
 // threadsFor returns how many threads should share n tables with so many numbers in all.
 func threadsFor(n, floats int) int {
 	return max(1, min(runtime.GOMAXPROCS(0), n, floats/threadFloats))
