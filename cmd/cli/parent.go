@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"log/slog"
 	"os"
 	"strconv"
 	"time"
 
+	"github.com/fathom-train/fathom/cmd/internal/platform/shm"
 	"github.com/fathom-train/fathom/deploy/local"
 )
 
@@ -22,4 +24,13 @@ func endWithParent() {
 		}
 		os.Exit(1)
 	}()
+}
+
+// sharedMemory returns the memory that the parent has handed to the processes of its cluster, or nil.
+func sharedMemory(log *slog.Logger) *shm.Memory {
+	memory, err := shm.Inherit()
+	if err != nil {
+		log.Info("rows and gradients go through sockets, because the shared memory cannot be used", "error", err)
+	}
+	return memory
 }

@@ -39,6 +39,7 @@ func (a *app) newPS() *cobra.Command {
 				cfg.Identity = p.Identity
 				cfg.MemoryLimit = memory.limit()
 				cfg.MetricsAddress, cfg.Errands = p.MetricsAddress, (&finish.Shelf{DataRoot: cfg.DataRoot}).Errand
+				cfg.ServerOptions = sharedMemory(p.Log).ServerOptions()
 				s, err := ps.New(cfg)
 				if err != nil {
 					return nil, nil, err

@@ -51,6 +51,7 @@ func (a *app) newWorker() *cobra.Command {
 				if warning := slowCPU(); warning != "" {
 					p.Log.Warn(warning)
 				}
+				cfg.DialOptions = sharedMemory(p.Log).DialOptions()
 				w, err := worker.New(cfg)
 				if err != nil {
 					return nil, nil, err

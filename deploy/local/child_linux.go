@@ -1,6 +1,8 @@
 package local
 
 import (
+	"errors"
+	"os"
 	"syscall"
 	"time"
 
@@ -24,4 +26,17 @@ func easeTimers() (restore func()) {
 	set := func(slack time.Duration) { _ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(slack), 0, 0, 0) }
 	set(childSlack)
 	return func() { set(0) } // what the thread began with
+}
+
+// newMemory returns an empty file in memory. It has no name, so only the processes that inherit it can read it, and it ends with them.
+func newMemory() (*os.File, error) {
+	fd, err := unix.MemfdCreate("fathom", unix.MFD_CLOEXEC)
+	if err != nil {
+		return nil, err
+	}
+	file := os.NewFile(uintptr(fd), "shared memory")
+	if err := file.Chmod(0o600); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
 }

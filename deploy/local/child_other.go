@@ -2,7 +2,11 @@
 
 package local
 
-import "syscall"
+import (
+	"errors"
+	"os"
+	"syscall"
+)
 
 // childAttributes puts a child into a process group of its own. The child itself watches its parent: see ParentVariable.
 func childAttributes() *syscall.SysProcAttr {
@@ -11,3 +15,6 @@ func childAttributes() *syscall.SysProcAttr {
 
 // easeTimers does nothing: only Linux has such a setting.
 func easeTimers() (restore func()) { return func() {} }
+
+// newMemory fails: only Linux has files in memory without a name.
+func newMemory() (*os.File, error) { return nil, errors.ErrUnsupported }

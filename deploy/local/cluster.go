@@ -2,6 +2,7 @@ package local
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -24,6 +25,9 @@ type Cluster struct {
 	lock     *os.File
 	ports    *ports
 	launcher *launcher
+	// memory is shared by the processes, and may be nil.
+	memory     *os.File
+	memoryName string
 	// members are in the plan's order and never change.
 	members []*member
 	// started are the members that are supervised; Start alone adds to it.
@@ -105,6 +109,10 @@ func (c *Cluster) prepare() (err error) {
 		return err
 	}
 	c.launcher = newLauncher()
+	c.memoryName = rand.Text()
+	if c.memory, err = newMemory(); err != nil {
+		slog.Debug("the processes share no memory, and use sockets instead", "error", err)
+	}
 	for _, process := range c.plan.Processes {
 		log, err := openLog(LogFile(dir, process.Name), c.options.LogBytesMax)
 		if err != nil {

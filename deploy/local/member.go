@@ -17,6 +17,9 @@ import (
 // ParentVariable has the id of the process with which a child must end. The Python package sets it, too.
 const ParentVariable = "FATHOM_PARENT"
 
+// MemoryVariable has the file descriptor and the name of the memory that the processes of a cluster share, with a colon between them.
+const MemoryVariable = "FATHOM_SHARED_MEMORY"
+
 // exitInput is the exit code of a process whose input is wrong: starting it
 // again cannot help.
 const exitInput = 64
@@ -131,6 +134,10 @@ func (m *member) start() (*exec.Cmd, error) {
 	}
 	if c.options.own {
 		cmd.Env = append(withLateCollector(cmd.Env), fmt.Sprintf("%s=%d", ParentVariable, os.Getpid()))
+	}
+	if c.memory != nil {
+		cmd.ExtraFiles = []*os.File{c.memory} // the first of these follows the three standard streams
+		cmd.Env = append(cmd.Env, MemoryVariable+"=3:"+c.memoryName)
 	}
 	cmd.Stderr = m.log
 	cmd.WaitDelay = pipeDelay

@@ -112,6 +112,9 @@ func (c *Cluster) cleanUp() error {
 	if c.ports != nil {
 		c.ports.release(c.plan.Ports())
 	}
+	if c.memory != nil {
+		errs = append(errs, c.memory.Close())
+	}
 	if c.lock != nil {
 		errs = append(errs, c.lock.Close())
 	}

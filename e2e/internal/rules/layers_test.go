@@ -173,6 +173,7 @@ var layers = map[string][]string{
 	// scheduling is for processes that answer requests, and those that measure them.
 	"cmd/internal/inference/scheduling": {},
 	// process is the shell around every long-running process.
+	"cmd/internal/platform/shm":     {"deploy/local", "proto", "ps/frame"},
 	"cmd/internal/platform/process": {"ps/bucket", "ps/tracing", "proto/fault", "cmd/internal/reporting/profile", "proto/identity"},
 	// version is the build that runs, hashes are those
 	// of a run's steps, and artifact joins a model's tables and its job.
@@ -251,7 +252,7 @@ var layers = map[string][]string{
 	"cmd/internal/platform/embedded": {"coordinator", "coordinator/store", "deploy/certs", "proto/identity"},
 	"cmd/fathom":                     {"cmd/cli"},
 	// Flags, calls and what is printed; jobtest and launchtest are for its tests.
-	"cmd/cli": {"cmd/internal/reporting/caughtup", "deploy/plan", "cmd/internal/platform/launcher", "cmd/internal/inference/intake", "cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "coordinator/frontier", "worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
+	"cmd/cli": {"cmd/internal/platform/shm", "cmd/internal/reporting/caughtup", "deploy/plan", "cmd/internal/platform/launcher", "cmd/internal/inference/intake", "cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "coordinator/frontier", "worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
 		"worker/artifact", "cmd/internal/analysis/bench", "worker/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/analysis/diagnose", "worker/analysis/explain", "worker/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "proto/fault", "coordinator/publish", "worker/analysis/gate", "cmd/internal/training/hashes",
 		"coordinator/report/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/inference/scheduling",
 		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "proto/text/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/shortjob", "cmd/internal/training/train", "cmd/internal/training/tune", "worker/artifact/untrained", "proto/version",
@@ -307,7 +308,7 @@ var owners = map[string][]string{
 	"github.com/spf13/cobra":                 {"cmd/cli"},
 	"github.com/mattn/go-isatty":             {"cmd/internal/reporting/progress"},
 	"github.com/prometheus/client_golang":    {"cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "cmd/internal/inference/intake", "ps", "ps/replica", "worker", "worker/dataset", "worker/trainer", "coordinator", "cmd/internal/platform/process", "cmd/internal/inference/serve"},
-	"google.golang.org/grpc":                 {"cmd/internal/platform/operator", "cmd/internal/reporting/follow", "coordinator/internal/continuous", "proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "worker/artifact", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process"},
+	"google.golang.org/grpc":                 {"cmd/internal/platform/shm", "cmd/internal/platform/operator", "cmd/internal/reporting/follow", "coordinator/internal/continuous", "proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "worker/artifact", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process"},
 	"go.opentelemetry.io/otel":               {"ps/tracing"},
 	"go.opentelemetry.io/proto/otlp":         {"ps/tracing"}, // of its test
 	"github.com/redis/go-redis/v9":           {"cmd/internal/inference/intake", "e2e/serving"},
