@@ -47,13 +47,9 @@ func NewExaminer(ctx context.Context, m *probe.Model, records *probe.Records) (*
 	}
 	pieces := min(len(records.Pieces), comparedRecords/probe.PieceRows)
 	for i := range pieces {
-		b, err := t.prepare(ctx, records.Pieces[i*len(records.Pieces)/pieces], nil)
-		if err != nil {
-			return nil, err
-		}
-		t.exams = append(t.exams, b)
+		t.exams = append(t.exams, &batch{Batch: records.Pieces[i*len(records.Pieces)/pieces]})
 	}
-	return t, nil
+	return t, t.prepare(ctx, t.exams)
 }
 
 // Missed returns about what share of the variance of the teacher's outputs a model gets wrong. The model has a shape of the
@@ -63,27 +59,49 @@ func (t *Teacher) Missed(ctx context.Context, m *probe.Model, shape *Net) (float
 	if err != nil {
 		return 0, err
 	}
-	wrong, spread := 0.0, tiny
-	for _, b := range t.compared() {
-		answer, err := student.prepare(ctx, b.Batch, b.folds)
-		if err != nil {
-			return 0, err
+	type sums struct {
+		wrong, apart float64
+		err          error
+	}
+	all := each(student.whole, t.compared(), func(own *Net, b *batch) (s sums) {
+		answer := &own.answer
+		answer.Batch, answer.folds = b.Batch, b.folds
+		student.index(answer)
+		if s.err = student.fill(ctx, own, answer); s.err != nil {
+			return s
 		}
-		if len(shape.Folds) > 0 && len(b.folds) > 0 { // the rows have the statistics of all records, this one included
-			counted, err := t.prepare(ctx, b.Batch, nil)
-			if err != nil {
-				return 0, err
-			}
-			shape.addFolded(answer.logits, counted, -1)
-			shape.addFolded(answer.logits, b, 1)
+		if s.err = t.leaveOwnFoldsOut(ctx, answer.logits, b, shape); s.err != nil {
+			return s
 		}
-		divergence, _ := t.divergence(b, answer.logits)
-		wrong += divergence
+		s.wrong, _ = t.divergence(b, answer.logits)
 		half := b.N / 2 * t.head.Logits // the outputs for another record are twice as far off as their mean
-		apart, _ := t.divergence(b, slices.Concat(b.logits[half:], b.logits[:half]))
-		spread += float64(apart / 2)
+		s.apart, _ = t.divergence(b, slices.Concat(b.logits[half:], b.logits[:half]))
+		return s
+	})
+	wrong, spread := 0.0, tiny
+	for _, s := range all {
+		if s.err != nil {
+			return 0, s.err
+		}
+		wrong += s.wrong
+		spread += float64(s.apart / 2)
 	}
 	return wrong / spread, nil
+}
+
+// leaveOwnFoldsOut corrects the logits of a shape for a batch. Its rows have the folded statistics of all records, these included.
+func (t *Teacher) leaveOwnFoldsOut(ctx context.Context, logits []float32, b *batch, shape *Net) error {
+	if len(shape.Folds) == 0 || len(b.folds) == 0 {
+		return nil
+	}
+	counted := &batch{Batch: b.Batch}
+	t.index(counted)
+	if err := t.weigh(ctx, counted); err != nil {
+		return err
+	}
+	shape.addFolded(logits, counted, -1)
+	shape.addFolded(logits, b, 1)
+	return nil
 }
 
 // excess returns how much more a removal changes the outputs of the final model than those of the measured one, as a share of

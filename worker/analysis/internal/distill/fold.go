@@ -87,8 +87,10 @@ func (t *Teacher) fitFolds(n *Net) {
 	var x []float32 // for each record, the numbers of all statistics and then the error
 	records := 0
 	// The exams come first, because they have the counts that later records get. Their labels play no part.
-	for _, b := range t.compared() {
-		for r, logit := range n.forward(b) {
+	batches := t.compared()
+	for i, logits := range each(n, batches, func(own *Net, b *batch) []float32 { return slices.Clone(own.forward(b)) }) {
+		b := batches[i]
+		for r, logit := range logits {
 			for _, f := range n.Folds {
 				x = append(x, b.numbers(f, r)...)
 			}
@@ -109,5 +111,5 @@ func (t *Teacher) fitFolds(n *Net) {
 		kernel.Add(n.Folds[i].Weights, f.Weights)
 		change = change[len(f.Weights):]
 	}
-	t.levelOn(n, t.compared())
+	t.levelOn(n, batches)
 }

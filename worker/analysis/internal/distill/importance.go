@@ -77,34 +77,55 @@ func (t *Teacher) importance(n *Net) (tables [][]*moments, total float64) {
 			tables[i] = append(tables[i], newMoments(of.Columns[c].Width))
 		}
 	}
-	histories, pooled := model.Histories(n.network)
-	var scratch []float32
+	copies := make([]*Net, min(threads(), len(t.exams)))
+	for i := range copies {
+		copies[i] = n.borrow()
+		defer n.giveBack(copies[i])
+	}
+	scratch := make([][]float32, len(tables))
+	// The threads first take a batch each, and then a table each, whose sums follow the order of the batches.
+	for batches := range slices.Chunk(t.exams, len(copies)) {
+		sideBySide(len(batches), func(i int) {
+			b := batches[i]
+			_, gradient := t.labelled(b, copies[i].forward(b))
+			kernel.Scale(float32(float64(b.N)/max(b.weight(), tiny)), gradient)
+			copies[i].backward(b, gradient)
+		})
+		sideBySide(len(tables), func(table int) {
+			for i := 0; i < len(batches) && tables[table] != nil; i++ {
+				scratch[table] = copies[i].addMoments(tables[table], table, scratch[table])
+			}
+		})
+	}
 	for _, b := range t.exams {
-		_, gradient := t.labelled(b, n.forward(b))
-		kernel.Scale(float32(float64(b.N)/max(b.weight(), tiny)), gradient)
-		n.backward(b, gradient)
-		add := func(field, column, matrix, at, fields int) {
-			parts, width := n.Plan.Fields[field], n.Plan.Columns[column].Width
-			if x := n.columns[matrix]; len(parts) > 0 && tables[parts[0].Table] != nil && len(x) > 0 {
-				scratch = tables[parts[0].Table][column].add(x[at*width:], n.dColumns[matrix][at*width:], len(x)/fields/width, fields*width, scratch)
-			}
-		}
-		for f := range n.Plan.Fields {
-			for c := 0; c < len(n.Plan.Columns) && pooled[f]; c++ {
-				add(f, c, c, f, len(pooled))
-			}
-		}
-		for h, of := range histories {
-			for at, f := range of.Fields {
-				add(f, n.embeddingColumn(), len(n.Plan.Columns)+h, at, len(of.Fields))
-			}
-		}
 		total += float64(t.unit * float64(b.N))
 	}
 	for _, m := range slices.Concat(tables...) {
 		m.complete()
 	}
 	return tables, total
+}
+
+// addMoments adds what the last batch has read from a table to the moments of its columns. It returns its scratch memory.
+func (n *Net) addMoments(columns []*moments, table int, scratch []float32) []float32 {
+	histories, pooled := model.Histories(n.network)
+	add := func(field, column, matrix, at, fields int) {
+		parts, width := n.Plan.Fields[field], n.Plan.Columns[column].Width
+		if x := n.columns[matrix]; len(parts) > 0 && parts[0].Table == table && len(x) > 0 {
+			scratch = columns[column].add(x[at*width:], n.dColumns[matrix][at*width:], len(x)/fields/width, fields*width, scratch)
+		}
+	}
+	for f := range n.Plan.Fields {
+		for c := 0; c < len(n.Plan.Columns) && pooled[f]; c++ {
+			add(f, c, c, f, len(pooled))
+		}
+	}
+	for h, of := range histories {
+		for at, f := range of.Fields {
+			add(f, n.embeddingColumn(), len(n.Plan.Columns)+h, at, len(of.Fields))
+		}
+	}
+	return scratch
 }
 
 // embeddingColumn is -1 for a model without embeddings.

@@ -16,7 +16,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 )
 
-// Net is the supernet, or a model that was cut out of it. It is for one goroutine.
+// Net is the supernet, or a model that was cut out of it. Its passes are for one goroutine, and others use copies (threads.go).
 type Net struct {
 	Job  *job.Job
 	Plan *embedding.Plan
@@ -26,21 +26,29 @@ type Net struct {
 	// tables, columns and their gradients are those of the last batch.
 	tables                    []embedding.TableRows
 	columns, dColumns, dDense [][]float32
+	// answer is the memory in which a copy prepares batches that are not kept.
+	answer batch
+	// idle has the copies that are not in use.
+	idle chan *Net
 }
 
 func newNet(j *job.Job, s frontier.Shape) (n *Net, err error) {
 	s.Spec = j.JSON()
-	n = &Net{Job: j, Shape: s}
+	n = &Net{Job: j, Shape: s, idle: make(chan *Net, threadsMax)}
 	if n.Plan, err = j.Embedding(); err != nil {
 		return nil, err
 	}
-	scored := *j // only a pass for training can go backward
-	scored.Spec.Model = scored.Spec.Model.AsScored()
-	if n.network, err = scored.Network(); err != nil {
+	if n.network, err = networkOf(j); err != nil {
 		return nil, err
 	}
 	n.tables = make([]embedding.TableRows, len(n.Plan.Tables))
 	return n, nil
+}
+
+func networkOf(j *job.Job) (model.Model, error) {
+	scored := *j // only a pass for training can go backward
+	scored.Spec.Model = scored.Spec.Model.AsScored()
+	return scored.Network()
 }
 
 // Whole returns a trained model as it is.
@@ -107,7 +115,7 @@ func Open(s frontier.Shape) (*Net, error) {
 	return newNet(j, s)
 }
 
-func resized(buf []float32, n int) []float32 { return slices.Grow(buf[:0], n)[:n] }
+func resized[T any](buf []T, n int) []T { return slices.Grow(buf[:0], n)[:n] }
 
 func cloned(all [][]float32) (copies [][]float32) {
 	for _, v := range all {

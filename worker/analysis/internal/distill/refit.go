@@ -25,18 +25,32 @@ type inputs struct{ mean, covariance []float32 }
 
 // layerInputs measures those of some layers, by the names of their weights.
 func (t *Teacher) layerInputs(n *Net, widths map[string]int) map[string]*inputs {
-	read := map[string][]float32{}
-	for i, batches := 0, min(refitBatches, len(t.lessons)); i < batches; i++ {
-		n.forward(t.lessons[i*len(t.lessons)/batches])
-		for layer, x := range model.LayerInputs(n.network) {
-			if name := layer + ".weight"; widths[name] > 0 && len(x) > 0 {
-				read[name] = append(read[name], x...)
+	if len(widths) == 0 {
+		return nil
+	}
+	batches := make([]*batch, min(refitBatches, len(t.lessons)))
+	for i := range batches {
+		batches[i] = t.lessons[i*len(t.lessons)/len(batches)]
+	}
+	read := each(n, batches, func(own *Net, b *batch) map[string][]float32 {
+		own.forward(b)
+		byName := map[string][]float32{}
+		for layer, x := range model.LayerInputs(own.network) {
+			if name := layer + ".weight"; widths[name] > 0 {
+				byName[name] = slices.Clone(x)
 			}
 		}
-	}
+		return byName
+	})
 	all := map[string]*inputs{}
-	for name, x := range read {
-		all[name] = inputsOf(x, widths[name])
+	for name, width := range widths {
+		var parts [][]float32
+		for _, byName := range read {
+			parts = append(parts, byName[name])
+		}
+		if x := slices.Concat(parts...); len(x) > 0 {
+			all[name] = inputsOf(x, width)
+		}
 	}
 	return all
 }
@@ -59,18 +73,20 @@ func inputsOf(x []float32, w int) *inputs {
 }
 
 // equations returns the normal equations for the outputs of weights w, given some of the inputs. There is a row for each.
-func (in *inputs) equations(w []float32, given []int) (rows [][]float32) {
+func (in *inputs) equations(w []float32, given []int) [][]float32 {
 	width := len(in.mean)
-	for _, i := range given {
-		var row []float32
+	rows := make([][]float32, len(given))
+	sideBySide(len(given), func(i int) {
+		covariances := in.covariance[given[i]*width:][:width]
+		row := make([]float32, 0, len(given)+len(w)/width)
 		for _, k := range given {
-			row = append(row, in.covariance[i*width+k])
+			row = append(row, covariances[k])
 		}
 		for unit := range slices.Chunk(w, width) {
-			row = append(row, kernel.Dot(in.covariance[i*width:][:width], unit))
+			row = append(row, kernel.Dot(covariances, unit))
 		}
-		rows = append(rows, row)
-	}
+		rows[i] = row
+	})
 	return rows
 }
 
@@ -179,8 +195,8 @@ func (t *Teacher) levelOn(n *Net, batches []*batch) {
 		return
 	}
 	var shift, records float32
-	for _, b := range batches {
-		shift, records = shift+kernel.Sum(b.logits)-kernel.Sum(n.forward(b)), records+float32(b.N)
+	for i, sum := range each(n, batches, func(own *Net, b *batch) float32 { return kernel.Sum(own.forward(b)) }) {
+		shift, records = shift+kernel.Sum(batches[i].logits)-sum, records+float32(batches[i].N)
 	}
 	n.Dense[last][0] += shift / records
 }

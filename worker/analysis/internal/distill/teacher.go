@@ -4,19 +4,17 @@ import (
 	"context"
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/frontier"
-	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
-// Teacher is the full model, with its outputs for a sample of records.
+// Teacher is the full model, with its outputs for a sample of records. Several goroutines may teach different models with it.
 type Teacher struct {
 	*probe.Model
 	// Final is the same model after its final stage, or nil. What matters there is not cut here.
@@ -31,7 +29,7 @@ type Teacher struct {
 	unit float64
 	// steps is the length of the training after a cut.
 	steps int
-	// values has, by table, the keys that the records read, unless the table is large.
+	// values has, by table, the keys that the records read, unless the table is large. It is nil once they have been read.
 	values map[int]map[shard.Key]bool
 	// unseen marks the fields that cannot be cut, because the exams lack most of their values.
 	unseen []bool
@@ -41,20 +39,13 @@ type Teacher struct {
 	examsApart bool
 }
 
-// batch is some records with the full model's rows and logits.
-type batch struct {
-	*dataset.Batch
-	folds  []uint8
-	seen   embedding.Samples
-	tables []embedding.TableRows
-	logits []float32
-}
-
 const (
 	batchRecords = 256
 	// There are at most so many batches of lessons and of exams. floatsMax bounds the memory of each kind.
 	lessonsMax, examsMax = 768, 64
 	floatsMax            = 64 << 20
+	// Lessons are prepared in groups of so many.
+	lessonsAtOnce = 32
 	// Without a validation split, one of so many lessons becomes an exam.
 	heldPart = 8
 	// smallTable is the number of rows up to which a fair sample reads most of them.
@@ -110,13 +101,17 @@ func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set, how Less
 	for f := range t.Plan.Fields {
 		t.unseen = append(t.unseen, t.lacksValues(f))
 	}
+	t.values = nil
+	var changed []*batch
 	for i := 0; i < len(t.lessons) && how.Change != nil; i++ {
 		b := t.lessons[i]
-		if changed := how.Change(b.Batch, i); changed != b.Batch {
-			if t.lessons[i], err = t.prepare(ctx, changed, b.folds); err != nil {
-				return nil, err
-			}
+		if with := how.Change(b.Batch, i); with != b.Batch {
+			t.lessons[i] = &batch{Batch: with, folds: b.folds}
+			changed = append(changed, t.lessons[i])
 		}
+	}
+	if err := t.prepare(ctx, changed); err != nil {
+		return nil, err
 	}
 	t.steps = int(min(max(2*train.Rows()/batchRecords, stepsMin), stepsMax))
 	t.loss, _ = t.examine(t.whole, t.exams)
@@ -126,23 +121,40 @@ func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set, how Less
 	return t, nil
 }
 
-// readLessons takes the last records of an epoch, which in time order are the newest.
-func (t *Teacher) readLessons(ctx context.Context, train *dataset.Split) error {
-	order, seed, hi, floats := train.Order(t.Job), t.Job.Spec.Train.Seed, train.Rows(), 0
+// lessonRanges returns the positions [lo, hi) of the last batches of an epoch, the last one first.
+func lessonRanges(train *dataset.Split) (all [][2]int64) {
+	hi := train.Rows()
 	for _, part := range slices.Backward(train.Parts()) {
-		for first := hi - part.Rows; hi > first; {
-			if len(t.lessons) == lessonsMax || floats > floatsMax {
-				return nil
-			}
-			lo, read := max(first, hi-batchRecords), new(dataset.Batch)
-			if err := order.ReadEpoch(ctx, read, seed, 1, lo, hi); err != nil {
+		for first := hi - part.Rows; hi > first && len(all) < lessonsMax; {
+			lo := max(first, hi-batchRecords)
+			all = append(all, [2]int64{lo, hi})
+			hi = lo
+		}
+	}
+	return all
+}
+
+// readLessons takes the last records of an epoch, which in time order are the newest. It looks up no rows for a batch that does not
+// fit into the memory, because the sample of a large model has only the rows that are read.
+func (t *Teacher) readLessons(ctx context.Context, train *dataset.Split) error {
+	order, seed, floats := train.Order(t.Job), t.Job.Spec.Train.Seed, 0
+	for ranges := range slices.Chunk(lessonRanges(train), lessonsAtOnce) {
+		var group []*batch
+		for _, r := range ranges {
+			read := new(dataset.Batch)
+			if err := order.ReadEpoch(ctx, read, seed, 1, r[0], r[1]); err != nil {
 				return err
 			}
-			b, err := t.prepare(ctx, read, order.Folds(nil, read, seed, 1, lo, hi))
-			if err != nil {
-				return err
-			}
-			t.lessons, hi, floats = append(t.lessons, b), lo, floats+b.floats()
+			group = append(group, &batch{Batch: read, folds: order.Folds(nil, read, seed, 1, r[0], r[1])})
+		}
+		t.indexAll(group)
+		fitting := 0
+		for ; fitting < len(group) && floats <= floatsMax; fitting++ {
+			floats += group[fitting].floats()
+		}
+		t.lessons = append(t.lessons, group[:fitting]...)
+		if err := t.fillAll(ctx, group[:fitting]); err != nil || floats > floatsMax {
+			return err
 		}
 	}
 	return nil
@@ -156,85 +168,30 @@ func (t *Teacher) readExams(ctx context.Context, valid *dataset.Split) error {
 		if err := valid.Read(ctx, read, lo, min(lo+batchRecords, valid.Rows())); err != nil {
 			return err
 		}
-		b, err := t.prepare(ctx, read, nil)
-		if err != nil {
-			return err
-		}
-		t.exams, records = append(t.exams, b), records+float64(b.N)
+		t.exams, records = append(t.exams, &batch{Batch: read}), records+float64(read.N)
 	}
 	t.trust = records / (2 * (records + halfTrusted))
-	return nil
-}
-
-// prepare looks up the rows of records. As in training, their statistics leave out their own folds.
-func (t *Teacher) prepare(ctx context.Context, read *dataset.Batch, folds []uint8) (*batch, error) {
-	samples := embedding.Samples{N: read.N, Keys: read.Keys, Weights: read.Weights, Offsets: read.Offsets}
-	b := &batch{Batch: read, folds: folds, seen: samples}
-	if t.Plan.Expands() {
-		counters, err := t.pull(ctx, len(t.Plan.Tables), t.Plan.CounterKeys(nil, samples))
-		if err != nil {
-			return nil, err
-		}
-		b.seen = embedding.Samples{}
-		t.Plan.Expand(&b.seen, samples)
-		t.Plan.Weigh(b.seen, samples, counters, folds)
-	}
-	var err error
-	if b.tables, err = t.pull(ctx, 0, t.Plan.Keys(nil, b.seen)); err != nil {
-		return nil, err
-	}
-	for i, of := range t.Plan.Tables {
-		if len(of.Common) > 0 {
-			t.Plan.ReadCommon(i, b.seen, b.tables[i], nil)
-		}
-		for row := range slices.Chunk(b.tables[i].Values, of.Width) {
-			if embedding.Absent(row) {
-				clear(row)
-			}
-		}
-	}
-	b.logits = slices.Clone(t.whole.forward(b))
-	return b, nil
-}
-
-// pull returns the different rows of keys in consecutive tables.
-func (t *Teacher) pull(ctx context.Context, first int, keys [][]shard.Key) ([]embedding.TableRows, error) {
-	tables, wanted, places := make([]embedding.TableRows, len(keys)), make([]client.Rows, len(keys)), map[shard.Key]int32{}
-	for i, all := range keys {
-		w, index := &wanted[i], make([]int32, len(all))
-		for o, k := range all {
-			at, seen := places[k]
-			if !seen {
-				at, w.Keys = int32(len(w.Keys)), append(w.Keys, k)
-				places[k] = at
-			}
-			index[o] = at
-		}
-		clear(places)
-		t.note(first+i, w.Keys)
-		w.Table = uint16(first + i)
-		w.Width = embedding.CounterWidth
-		if first+i < len(t.Plan.Tables) {
-			w.Width = t.Plan.Tables[first+i].Width
-		}
-		w.Values = make([]float32, len(w.Keys)*w.Width)
-		tables[i] = embedding.TableRows{Values: w.Values, Index: index}
-	}
-	return tables, t.Rows.Pull(ctx, 0, wanted, nil)
+	return t.prepare(ctx, t.exams)
 }
 
 // partial reports whether the records are only the newest of those that the model has learned from.
 func (t *Teacher) partial() bool { return t.Job.Spec.From != nil || t.Job.Spec.Data.InTime() }
 
-func (t *Teacher) note(table int, keys []shard.Key) {
-	if t.values == nil || !t.partial() || t.Artifact.Manifest.Tables[table].Rows > smallTable {
+// note adds the keys of an indexed batch to the values.
+func (t *Teacher) note(b *batch) {
+	if t.values == nil || !t.partial() {
 		return
 	}
-	if t.values[table] == nil {
-		t.values[table] = map[shard.Key]bool{}
-	}
-	for _, k := range keys {
-		t.values[table][k] = true
+	for table, w := range b.wanted {
+		if t.Artifact.Manifest.Tables[table].Rows > smallTable {
+			continue
+		}
+		if t.values[table] == nil {
+			t.values[table] = map[shard.Key]bool{}
+		}
+		for _, k := range w.Keys {
+			t.values[table][k] = true
+		}
 	}
 }
 
@@ -246,22 +203,6 @@ func (t *Teacher) lacksValues(field int) bool {
 		read, rows := len(t.values[i]), int(t.Artifact.Manifest.Tables[i].Rows)
 		return read > 0 && read < rows && 2*(read-1) <= rows-1 // one may be the common row, or the total
 	})
-}
-
-// floats is about the memory of a batch.
-func (b *batch) floats() int {
-	n := 4*len(b.Keys) + len(b.Dense) + len(b.logits)
-	for _, t := range b.tables {
-		n += len(t.Values) + 4*len(t.Index)
-	}
-	return n
-}
-
-func (b *batch) weight() float64 {
-	if len(b.Samples) == 0 {
-		return float64(b.N)
-	}
-	return float64(kernel.Sum(b.Samples))
 }
 
 // labelled returns the sum of the losses of logits against the labels, and its gradient.
@@ -309,12 +250,16 @@ func (t *Teacher) divergence(b *batch, logits []float32) (sum float64, gradient 
 
 // examine returns the means of labelled and of divergence.
 func (t *Teacher) examine(n *Net, batches []*batch) (loss, divergence float64) {
+	type sums struct{ loss, divergence float64 }
+	all := each(n, batches, func(own *Net, b *batch) (s sums) {
+		logits := own.forward(b)
+		s.loss, _ = t.labelled(b, logits)
+		s.divergence, _ = t.divergence(b, logits)
+		return s
+	})
 	weight := tiny
-	for _, b := range batches {
-		logits := n.forward(b)
-		l, _ := t.labelled(b, logits)
-		d, _ := t.divergence(b, logits)
-		loss, divergence, weight = loss+l, divergence+d, weight+b.weight()
+	for i, s := range all {
+		loss, divergence, weight = loss+s.loss, divergence+s.divergence, weight+batches[i].weight()
 	}
 	return max(loss/weight, tiny), divergence / weight
 }
