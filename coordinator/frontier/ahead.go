@@ -9,18 +9,23 @@ import (
 )
 
 // Most proposals follow from the score before them, so by itself a search keeps few workers busy. It therefore also names the
-// candidates that it is likely to propose next, and idle workers score those. Their points wait in the Store. A wrong guess is
-// never read, so the frontier does not depend on the guesses or on the workers.
+// candidates that it is likely to propose next, and idle workers or cores score those. Their points wait in the Store. A wrong
+// guess is never read, so the frontier does not depend on the guesses, on the workers or on their cores.
 
 // SearchAhead is Search for the budget of a job. Before it has candidates scored, it tells ahead which ones are likely to follow
 // them, the most urgent first. Each call replaces the one before.
 func SearchAhead(j *job.Job, scorer Scorer, ahead func([]Candidate)) (*Frontier, error) {
+	return SearchAheadFor(j, scorer, 0, ahead)
+}
+
+// SearchAheadFor is SearchAhead with the number of SearchFor.
+func SearchAheadFor(j *job.Job, scorer Scorer, number int, ahead func([]Candidate)) (*Frontier, error) {
 	s := newSearch(j.Spec.Budget, scorer)
 	s.ahead = ahead
 	if j.Spec.From == nil { // a warm start mostly keeps its shape, and needs nothing else
 		s.expect([]Candidate{{Cuts: string(Layers)}}, s.early(nil))
 	}
-	return s.run(0)
+	return s.run(number)
 }
 
 // expect names the likely candidates, except for those that have been scored.
@@ -67,10 +72,14 @@ func (s *search) expectBesideCut(last Point, kind byte, kinds []byte, prices map
 	s.expect(early[:1], instead, early[1:])
 }
 
-// later returns the points that are likely to follow the planned ones. A tolerance mostly lies among the lower levels.
+// later returns the points that are likely to follow the planned ones. A tolerance mostly lies among the lower levels, so these come first.
 func (s *search) later() []Candidate {
 	if s.budget.Serving != job.AutoBudget {
 		return s.baselines(0)
 	}
-	return s.planned([]float64{math.Sqrt(levels[0] * levels[1]), math.Sqrt(levels[1] * levels[2])})
+	var between []float64
+	for i := 1; i < len(levels); i++ {
+		between = append(between, math.Sqrt(levels[i-1]*levels[i]))
+	}
+	return s.planned(between)
 }

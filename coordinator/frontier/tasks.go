@@ -27,6 +27,16 @@ type Task struct {
 	Range int    `json:"range,omitempty"`
 }
 
+// Order is what a worker is sent: a task, and candidates that no other worker is idle for. It may begin these on idle cores.
+type Order struct {
+	Task
+	// The search waits for the Needed candidates, and expects to propose the Likely ones. The most urgent are first.
+	Needed []Candidate `json:"needed,omitempty"`
+	Likely []Candidate `json:"likely,omitempty"`
+	// Workers is how many take part in the search.
+	Workers int `json:"workers,omitempty"`
+}
+
 // Divide returns the compute function of Store.Scorer for a checkpoint. run does some tasks, which do not depend on each other.
 func Divide(of *checkpoint.Manifest, run func([]Task) error) func([]Candidate) error {
 	pass := func(name string, c Candidate) error {

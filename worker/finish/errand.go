@@ -64,11 +64,11 @@ func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 	case sortWeights:
 		return sortRange(ctx, e.GetCheckpoint(), int(e.GetSortRange()))
 	}
-	defer gemm.SetThreads(gemm.Threads()) // the steps take all processors
 	if kind == searchBudget {
 		return h.search.Score(ctx, e, h.DataRoot)
 	}
 	h.search.Free()
+	defer gemm.SetThreads(gemm.Threads()) // the steps take all processors
 	// The node's role may not allow it to write.
 	err := artifact.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 	if err != nil {

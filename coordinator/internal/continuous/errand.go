@@ -64,6 +64,8 @@ type Errands struct {
 
 	// orders has the errand of each node that has one, by its name.
 	orders sync.Map
+	// news is nil while nobody waits for a report.
+	news atomic.Pointer[chan struct{}]
 	// mu is held during an errand.
 	mu    sync.Mutex
 	count atomic.Uint64
@@ -173,7 +175,7 @@ func (e *Errands) runner(ctx context.Context, order *proto.Errand, favorite stri
 		own.Fence = &proto.Fence{Read: f.Read, Write: f.Write}
 	}
 	begin := time.Now()
-	await(ctx, func() bool {
+	e.await(ctx, func() bool {
 		if time.Since(e.Elected) <= reportTime {
 			return false
 		}
@@ -251,7 +253,7 @@ func (e *Errands) runOn(ctx context.Context, order *proto.Errand, favorite strin
 			}
 		}
 		late := time.Now().Add(patience)
-		await(ctx, func() bool {
+		e.await(ctx, func() bool {
 			for n, since := range working {
 				ended, failure := e.outcome(n)
 				if failure != nil {
@@ -289,12 +291,30 @@ func (e *Errands) outcome(n Runner) (ended bool, failure error) {
 	return true, nil
 }
 
-// await returns when a condition holds, or when ctx ends.
-func await(ctx context.Context, holds func() bool) {
-	for !holds() {
+// Reported says that a node has ended an errand. The search of a budget has dozens in a row, and would else wait after each.
+func (e *Errands) Reported() {
+	if news := e.news.Swap(nil); news != nil {
+		close(*news)
+	}
+}
+
+// nextReport returns a channel that the next call of Reported closes.
+func (e *Errands) nextReport() <-chan struct{} {
+	for {
+		if news := e.news.Load(); news != nil {
+			return *news
+		}
+		e.news.CompareAndSwap(nil, new(make(chan struct{})))
+	}
+}
+
+// await returns when a condition holds, or when ctx ends. It also looks regularly, because nodes come and go, and time passes.
+func (e *Errands) await(ctx context.Context, holds func() bool) {
+	for news := e.nextReport(); !holds(); news = e.nextReport() {
 		select {
 		case <-ctx.Done():
 			return
+		case <-news:
 		case <-time.After(tick / 4):
 		}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // Team has the workers do the tasks of one serving budget's search. Those that the search waits for go first, and idle workers
-// take the ones that it expects. It is for one goroutine.
+// take the ones that it expects. What is left goes along with these tasks, for the idle cores of their workers. It is for one goroutine.
 type Team struct {
 	errands    *Errands
 	ctx        context.Context
@@ -25,7 +25,7 @@ type Team struct {
 	wake chan struct{}
 	// tried has the tasks that have ended, unless they were given up.
 	tried map[frontier.Task]bool
-	// knows has the worker that did the last task of each subject.
+	// knows has the worker that did, or was offered, the last task of each subject.
 	knows map[frontier.Task]string
 }
 
@@ -132,13 +132,25 @@ func (t *Team) assign(needed []frontier.Task) error {
 	t.giveUpAllBut(wanted)
 	idle := t.idle()
 	var next []frontier.Task
+	var left frontier.Order
 	for i, task := range wanted {
-		if t.running[task] == nil && len(next) < len(idle) && (i < len(needed) || !idle[len(next)].Avoided) {
+		switch {
+		case t.running[task] != nil:
+		case len(next) < len(idle) && (i < len(needed) || !idle[len(next)].Avoided):
 			next = append(next, task)
+		case task.Pass != "":
+		case i < len(needed):
+			left.Needed = append(left.Needed, task.Candidate)
+		default:
+			left.Likely = append(left.Likely, task.Candidate)
 		}
 	}
 	if len(next)+len(t.running) == 0 { // it waits for a worker, or fails
-		return t.begin(needed[0], "")
+		return t.begin(frontier.Order{Task: needed[0]}, "")
+	}
+	workers := len(idle) + len(t.running)
+	begin := func(task frontier.Task, worker string) error {
+		return t.begin(frontier.Order{Task: task, Needed: t.offer(left.Needed, worker), Likely: t.offer(left.Likely, worker), Workers: workers}, worker)
 	}
 	var others []frontier.Task
 	for _, task := range next {
@@ -147,17 +159,39 @@ func (t *Team) assign(needed []frontier.Task) error {
 			others = append(others, task)
 			continue
 		}
-		if err := t.begin(task, idle[at].Name); err != nil {
+		if err := begin(task, idle[at].Name); err != nil {
 			return err
 		}
 		idle = slices.Delete(idle, at, at+1)
 	}
 	for i, task := range others {
-		if err := t.begin(task, idle[i].Name); err != nil {
+		if err := begin(task, idle[i].Name); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// offer returns the candidates that a worker may begin beside its task. It leaves out those whose subject another busy worker knows,
+// which may have begun them.
+func (t *Team) offer(left []frontier.Candidate, worker string) (offered []frontier.Candidate) {
+	for _, c := range left {
+		if of := subject(frontier.Task{Candidate: c}); !t.busy(t.knows[of]) {
+			t.knows[of] = worker
+			offered = append(offered, c)
+		}
+	}
+	return offered
+}
+
+// busy reports whether a worker has a task.
+func (t *Team) busy(worker string) bool {
+	for _, a := range t.running {
+		if a.worker == worker && worker != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // giveUpAllBut ends the points that were expected in vain. A cut goes on: it is short, except for the first one on a worker,
@@ -173,14 +207,10 @@ func (t *Team) giveUpAllBut(wanted []frontier.Task) {
 
 // idle lists the workers without a task, the avoided ones last.
 func (t *Team) idle() []Runner {
-	busy := map[string]bool{}
-	for _, a := range t.running {
-		busy[a.worker] = true
-	}
 	var sound, avoided []Runner
 	for _, w := range t.errands.Runners() {
 		switch {
-		case !w.Worker || busy[w.Name] || t.errands.Of(w.Name) != nil:
+		case !w.Worker || t.busy(w.Name) || t.errands.Of(w.Name) != nil:
 		case w.Avoided:
 			avoided = append(avoided, w)
 		default:
@@ -190,14 +220,14 @@ func (t *Team) idle() []Runner {
 	return append(sound, avoided...)
 }
 
-func (t *Team) begin(task frontier.Task, worker string) error {
-	text, err := json.Marshal(task)
+func (t *Team) begin(order frontier.Order, worker string) error {
+	text, err := json.Marshal(order)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(t.ctx)
-	a := &attempt{task: task, worker: worker, cancel: cancel}
-	t.running[task] = a
+	a := &attempt{task: order.Task, worker: worker, cancel: cancel}
+	t.running[a.task] = a
 	go func() {
 		var took time.Duration
 		a.doneBy, took, a.err = t.errands.runOn(ctx, &proto.Errand{Checkpoint: t.checkpoint, Candidate: text}, worker, t.patience)

@@ -99,7 +99,7 @@ func TestAPointThatWasExpectedInVainIsGivenUp(t *testing.T) {
 		team, w := newSlowTeam(t, "a", "b", "c", "d")
 		defer team.Close()
 		d := pointOf("d", 1)
-		if err := errors.Join(team.begin(pointOf("u", 1), "a"), team.begin(d, "b")); err != nil {
+		if err := errors.Join(team.begin(frontier.Order{Task: pointOf("u", 1)}, "a"), team.begin(frontier.Order{Task: d}, "b")); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()

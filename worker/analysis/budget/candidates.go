@@ -5,39 +5,49 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"slices"
-	"strings"
+	"sync"
+	"sync/atomic"
 
-	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/internal/distill"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
 )
 
-// candidates computes those of one trained model. Each is a pure function of the model, its data and the candidate, so
-// all that is kept here and in the store only saves time.
+// candidates computes those of one trained model, several at a time. Each is a pure function of the model, its data and the
+// candidate, so all that is kept here and in the store only saves time.
 type candidates struct {
 	// attached has the files that the exported model gets beside its weights.
 	attached export.About
 	store    frontier.Store
 	open     func(context.Context) (measured, final *full, err error)
+	crew     *crew
 
-	// The rest is filled in when it is first needed. full is the model that is searched, and final the one that is exported,
-	// or nil if that is the same.
-	full, final           *full
-	from                  *job.From // of a warm start, with the location that the job of an artifact lacks
-	teacher, finalTeacher *distill.Teacher
-	examiner              *distill.Teacher // has the validation records
-	finalTest             *scored          // nil without test files
-	judge                 *judge
-	probed, finals        map[string]*probed // by cuts
+	// opened sets the next three. full is the model that is searched, and final the one that is exported, or nil if that is the same.
+	opened      lazy[struct{}]
+	full, final *full
+	from        *job.From // of a warm start, with the location that the job of an artifact lacks
+
+	teacher, finalTeacher lazy[*distill.Teacher]
+	judge                 lazy[*judge]
+	// These are by cuts. The locks keep two candidates from computing the same shape, which the second one finds in the store.
+	probed, finals perKey[string, lazy[*probed]]
+	shaping        perKey[string, sync.Mutex]
+	// pointBytes estimates the memory of a point while it is computed. It is 0 until the judge has read its records.
+	pointBytes atomic.Int64
+}
+
+// candidatesOf returns those of the models that a function opens, without their store.
+func candidatesOf(open func(context.Context) (measured, final *full, err error)) *candidates {
+	c := &candidates{open: open}
+	c.crew = newCrew(c.score, c.pointsAtOnce)
+	return c
 }
 
 func (c *candidates) close() error {
+	c.crew.stop()
 	if c.full == nil {
 		return nil
 	}
@@ -47,51 +57,73 @@ func (c *candidates) close() error {
 	return c.full.close()
 }
 
-// score adds the files of some candidates to the store.
-func (c *candidates) score(ctx context.Context, all []frontier.Candidate) (err error) {
-	if c.full == nil {
-		if c.full, c.final, err = c.open(ctx); err != nil {
-			return err
+// Up to pointsMax points are computed at a time, as long as they fit into pointsBytes. A search seldom has use for more.
+const pointsMax, pointsBytes = 5, 512 << 20
+
+func (c *candidates) pointsAtOnce() int {
+	return int(min(max(1, pointsBytes/cmp.Or(c.pointBytes.Load(), pointsBytes)), pointsMax))
+}
+
+// pointBytes estimates the memory of a point: the rows that some records read, and those of the pieces that are under way.
+func (m *full) pointBytes(records *probe.Records) int64 {
+	const piecesUnderWay = 4 * measuringThreads // each thread has rows and columns, and the gradients of both
+	widest, keys := 1, 0
+	for _, t := range m.Plan.Tables {
+		widest = max(widest, t.Width)
+	}
+	for _, b := range records.Pieces {
+		keys += len(b.Keys)
+	}
+	rows := min(int64(m.rows()), int64(keys)) + int64(piecesUnderWay*keys/len(records.Pieces))
+	return 4 * int64(widest) * rows
+}
+
+// openModels sets full and final.
+func (c *candidates) openModels(ctx context.Context) error {
+	_, err := c.opened.get(func() (none struct{}, err error) {
+		measured, final, err := c.open(ctx)
+		if err != nil {
+			return none, err
 		}
+		c.full, c.final = measured, final
 		for _, m := range []*full{c.full, c.final} {
 			if m != nil && m.large == nil && cmp.Or(c.final, c.full).rows() > sampledAbove {
 				m.large = wholeRange{m}
 			}
 		}
-		c.probed, c.finals = map[string]*probed{}, map[string]*probed{}
-	}
-	for _, one := range all {
-		p, err := c.point(ctx, one)
-		c.forgetShapes()
-		if err = cmp.Or(ctx.Err(), err); errors.Is(err, errTooSmall) || errors.Is(err, errNoShape) {
-			p = frontier.Point{Refused: err.Error()}
-		} else if err != nil {
-			return err
-		}
-		p.Candidate = one
-		text, err := json.Marshal(p)
-		if err == nil {
-			err = c.store.Put(ctx, one, frontier.PointFile, text)
-		}
-		if err == nil && one.Encoded {
-			err = forgetEncoded(ctx, c.store, one, cmp.Or(c.final, c.full).large)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return none, nil
+	})
+	return err
 }
 
-// forgetShapes frees the rows that each shape has computed for the records. Otherwise the memory would grow with every shape.
-func (c *candidates) forgetShapes() {
-	for _, shapes := range []map[string]*probed{c.probed, c.finals} {
-		for cuts, p := range shapes {
-			if cuts != "" {
-				p.full.Rows.Forget()
-			}
-		}
+// score adds the files of a candidate to the store, unless its point is there, as that of a guess may be.
+func (c *candidates) score(ctx context.Context, one frontier.Candidate) error {
+	if point, err := c.store.Get(ctx, one, frontier.PointFile); point != nil || err != nil {
+		return err
 	}
+	return c.compute(ctx, one)
+}
+
+// compute adds the files of a candidate to the store.
+func (c *candidates) compute(ctx context.Context, one frontier.Candidate) error {
+	if err := c.openModels(ctx); err != nil {
+		return err
+	}
+	p, err := c.point(ctx, one)
+	if err = cmp.Or(ctx.Err(), err); errors.Is(err, errTooSmall) || errors.Is(err, errNoShape) {
+		p = frontier.Point{Refused: err.Error()}
+	} else if err != nil {
+		return err
+	}
+	p.Candidate = one
+	text, err := json.Marshal(p)
+	if err == nil {
+		err = c.store.Put(ctx, one, frontier.PointFile, text)
+	}
+	if err == nil && one.Encoded {
+		err = forgetEncoded(ctx, c.store, one, cmp.Or(c.final, c.full).large)
+	}
+	return err
 }
 
 // rows counts those of all tables.
@@ -100,106 +132,6 @@ func (m *full) rows() (n uint64) {
 		n += uint64(t.Rows)
 	}
 	return n
-}
-
-// inFoundShape reports whether the model was trained in the shape of an earlier search.
-func (m *full) inFoundShape() bool {
-	j := m.Job.Spec
-	return j.From != nil && j.Budget.KeepShape && j.Model.NarrowInputs
-}
-
-var errNoShape = errors.New("the model cannot be cut in this way")
-
-// shape returns the model that some cuts lead to. Without any, that is the supernet.
-func (c *candidates) shape(ctx context.Context, cuts string) (n *distill.Net, err error) {
-	// A warm start in a found shape would lose a little more every day. The winners of the older strategies have their own ways to read rows.
-	if c.full.inFoundShape() || c.full.Job.Spec.Embedding.Selector != nil ||
-		slices.ContainsFunc(c.full.Plan.Tables, func(t embedding.Table) bool { return t.OOV || t.Head }) {
-		return nil, errNoShape
-	}
-	if c.full.large != nil && strings.ContainsRune(cuts, frontier.Folded) { // an id and its counts are in different ranges of keys
-		return nil, errNoShape
-	}
-	if stored, err := c.searchStore().Shape(ctx, cuts); err != nil {
-		return nil, err
-	} else if stored != nil {
-		return distill.Open(*stored)
-	}
-	if err := c.teach(ctx); err != nil {
-		return nil, err
-	}
-	earlier, err := c.earlier(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if last := len(cuts) - 1; last < 0 {
-		n, err = c.teacher.Supernet()
-	} else if inherited := earlier.shapeOf(cuts); inherited.Spec != nil {
-		n, err = c.inherit(ctx, inherited)
-	} else if n, err = c.shape(ctx, cuts[:last]); err == nil {
-		n, err = c.teacher.Cut(ctx, n, cuts[last], uint64(len(cuts)))
-	}
-	if err != nil || n == nil {
-		return nil, cmp.Or(err, errNoShape)
-	}
-	return n, c.searchStore().PutShape(ctx, cuts, n.Shape)
-}
-
-// teach prepares the teacher of the cuts. The final one reads the same data, so they are opened once.
-func (c *candidates) teach(ctx context.Context) error {
-	if c.teacher != nil {
-		return nil
-	}
-	recalled, err := c.full.newRecall(ctx)
-	if err != nil {
-		return err
-	}
-	return c.full.withData(ctx, func(data *dataset.Set) error {
-		teacher, err := c.full.teacherOn(ctx, data, false, recalled)
-		if err != nil {
-			return err
-		}
-		if c.judgesFinal() {
-			if c.finalTeacher == nil {
-				if c.finalTeacher, err = c.final.teacherOn(ctx, data, true, recalled); err != nil {
-					return err
-				}
-			}
-			teacher.Final = c.finalTeacher
-		}
-		c.teacher = teacher // only now, because a task may be given up at any time
-		return nil
-	})
-}
-
-// withData opens the data that the model was trained on.
-func (m *full) withData(ctx context.Context, do func(*dataset.Set) error) error {
-	data, err := m.excerpt(ctx).Open(dataset.Proven(ctx), m.data, quiet)
-	if err != nil {
-		return fmt.Errorf("the search of a budget reads the job's data: %w", err)
-	}
-	return errors.Join(do(data), data.Close())
-}
-
-// newTeacher is teacherOn for the model's data.
-func (m *full) newTeacher(ctx context.Context, final bool, recalled *recall) (t *distill.Teacher, err error) {
-	err = m.withData(ctx, func(data *dataset.Set) (err error) {
-		t, err = m.teacherOn(ctx, data, final, recalled)
-		return err
-	})
-	return t, err
-}
-
-// teacherOn reads the lessons of the measured model, or those of the final one. These are the records of its final stage, which
-// then remain the training split of the data.
-func (m *full) teacherOn(ctx context.Context, data *dataset.Set, final bool, recalled *recall) (*distill.Teacher, error) {
-	if final {
-		if err := data.TrainOnHeldOut(ctx, m.Job); err != nil {
-			return nil, err
-		}
-	}
-	defer m.Rows.Forget() // the teacher has those of its lessons
-	return distill.NewTeacher(ctx, m.Model, data, distill.Lessons{Seen: final || !m.has("valid"), Change: recalled.into})
 }
 
 func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p frontier.Point, err error) {
@@ -220,44 +152,64 @@ func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p front
 		return p, err
 	}
 	if one.Method == "" {
-		if err := c.teach(ctx); err != nil {
+		teacher, err := c.teach(ctx)
+		if err != nil {
 			return p, err
 		}
-		if p.ShapeLoss = c.teacher.Loss(m.net); p.ShapeLoss-p.ShapeLoss != 0 {
+		if p.ShapeLoss = teacher.Loss(m.net); p.ShapeLoss-p.ShapeLoss != 0 {
 			return p, errNoShape
 		}
 		return p, nil
 	}
-	if c.judge == nil {
-		if c.judge, err = newJudge(ctx, c.full, cmp.Or(c.final, c.full).Job); err != nil {
-			return p, err
-		}
-		if err := c.examineFinal(ctx); err != nil {
-			c.judge = nil
-			return p, err
-		}
-	}
-	if one.Method == frontier.Full {
-		shown := cmp.Or(c.finalTest, &c.judge.test)
-		p.Score = c.judge.reported(*shown, shown.full)
-		return p, m.describe(&p, cmp.Or(c.final, m).Artifact.Manifest)
-	}
-	tables, err := c.probe(ctx, one.Cuts, m)
+	j, err := c.judgeOf(ctx)
 	if err != nil {
 		return p, err
 	}
-	p.Candidate = one
-	exported := tables
-	if c.final != nil {
-		if exported, err = c.finalOf(ctx, one.Cuts, tables); err != nil {
-			return p, err
-		}
+	if one.Method == frontier.Full {
+		shown := cmp.Or(j.finalTest, &j.test)
+		p.Score = j.reported(*shown, shown.full)
+		return p, m.describe(&p, cmp.Or(c.final, m).Artifact.Manifest)
+	}
+	tables, exported, err := c.tablesOf(ctx, one.Cuts, m)
+	if err != nil {
+		return p, err
 	}
 	if err := c.storeTrainable(ctx, one); err != nil {
 		return p, err
 	}
-	err = c.compact(ctx, &p, tables, exported)
+	p.Candidate = one
+	err = c.compact(ctx, j, &p, tables, exported)
 	return p, err
+}
+
+// judgeOf returns the judge of all points.
+func (c *candidates) judgeOf(ctx context.Context) (*judge, error) {
+	return c.judge.get(func() (*judge, error) {
+		j, err := newJudge(ctx, c.full, cmp.Or(c.final, c.full).Job)
+		if err != nil {
+			return nil, err
+		}
+		if j.lists == nil { // else each point loads the counts of all events, and there is room for only one
+			c.pointBytes.Store(c.full.pointBytes(j.valid.Records))
+		}
+		return j, c.examineFinal(ctx, j)
+	})
+}
+
+// tablesOf returns a shape with its tables: as they are measured, and as they are exported. Without a final stage, these are the same.
+func (c *candidates) tablesOf(ctx context.Context, cuts string, m *full) (measured, exported *probed, err error) {
+	if c.final == nil {
+		measured, err = c.probe(ctx, cuts, m)
+		return measured, measured, err
+	}
+	err = together(func() (err error) {
+		measured, err = c.probe(ctx, cuts, m)
+		return err
+	}, func() (err error) {
+		exported, err = c.finalOf(ctx, cuts, m)
+		return err
+	})
+	return measured, exported, err
 }
 
 // storeTrainable makes sure that a folded point has its shape without the folds too, which the next warm start reads.
@@ -275,28 +227,31 @@ func (c *candidates) storeTrainable(ctx context.Context, one frontier.Candidate)
 
 // probe measures the tables of a shape. Those that do the full model no good get no rows here either.
 func (c *candidates) probe(ctx context.Context, cuts string, m *full) (*probed, error) {
-	if p := c.probed[cuts]; p != nil {
-		return p, nil
-	}
-	tables, logLoss, err := m.probe(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if cuts == "" && c.judgesFinal() {
-		if err := c.readmit(ctx, tables); err != nil {
+	return c.probed.of(cuts).get(func() (*probed, error) {
+		defer m.forgetShape()
+		tables, logLoss, err := m.probe(ctx)
+		if err != nil {
 			return nil, err
 		}
+		if cuts == "" && c.judgesFinal() {
+			if err := c.readmit(ctx, tables); err != nil {
+				return nil, err
+			}
+		}
+		if cuts == "" {
+			err = keep(ctx, c.store, frontier.Candidate{}, leftOutFile, leftOutOf(tables))
+		} else {
+			err = c.leaveOutAsInFull(ctx, m, tables)
+		}
+		return &probed{full: m, tables: tables, logLoss: logLoss}, err
+	})
+}
+
+// forgetShape frees the rows that a shape has computed for the records. Otherwise the memory would grow with every shape.
+func (m *full) forgetShape() {
+	if m.trained != m {
+		m.Rows.Forget()
 	}
-	if cuts == "" {
-		err = keep(ctx, c.store, frontier.Candidate{}, leftOutFile, leftOutOf(tables))
-	} else {
-		err = c.leaveOutAsInFull(ctx, m, tables)
-	}
-	if err != nil {
-		return nil, err
-	}
-	c.probed[cuts] = &probed{m, tables, logLoss, map[float64]choice{}}
-	return c.probed[cuts], nil
 }
 
 // leftOutFile has table.leftOut of the full model's tables, so that only one worker probes those.

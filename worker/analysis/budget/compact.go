@@ -3,7 +3,6 @@ package budget
 import (
 	"archive/zip"
 	"bytes"
-	"cmp"
 	"compress/flate"
 	"context"
 	"encoding/json"
@@ -34,7 +33,7 @@ type probed struct {
 	tables  []*table
 	logLoss float64
 	// choices has those so far, by their price.
-	choices map[float64]choice
+	choices perKey[float64, lazy[choice]]
 }
 
 // manifestGrowth bounds what the numbers in a manifest add when its tables get rows: once, and for each table and task.
@@ -45,8 +44,7 @@ const predictionError = 0.01
 
 // compact chooses the rows and bits of a point, and fills in its scores. It stores the artifact of the
 // exported model, which is m itself or m after its final stage. If the point is only predicted, it stores how to encode that.
-func (c *candidates) compact(ctx context.Context, p *frontier.Point, m, exported *probed) error {
-	j := c.judge
+func (c *candidates) compact(ctx context.Context, j *judge, p *frontier.Point, m, exported *probed) error {
 	header, err := exported.header(p.Candidate)
 	if err != nil {
 		return err
@@ -60,7 +58,16 @@ func (c *candidates) compact(ctx context.Context, p *frontier.Point, m, exported
 	if p.Predicted {
 		limit -= int64(float64(limit) * min(1, predictionError+p.Slack))
 	}
-	all, err := exported.fitCandidate(ctx, p.Candidate, limit)
+	var all, judged []stored
+	err = together(func() (err error) {
+		all, err = exported.fitCandidate(ctx, p.Candidate, limit)
+		return err
+	}, func() (err error) {
+		if exported != m {
+			judged, err = m.fitCandidate(ctx, p.Candidate, limit)
+		}
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -73,11 +80,14 @@ func (c *candidates) compact(ctx context.Context, p *frontier.Point, m, exported
 			return err
 		}
 	}
-	on, tested, err := c.judgePoint(ctx, p, m, exported, all, limit)
+	if exported == m {
+		judged = all
+	}
+	on, tested, err := c.judgePoint(ctx, j, p, m, exported, judged, all)
 	if err != nil {
 		return err
 	}
-	r.BeforeFinalStage = exported != m && c.finalTest == nil
+	r.BeforeFinalStage = exported != m && j.finalTest == nil
 	r.Chose = on.split != "test" || r.BeforeFinalStage && c.judgesFinal()
 	file, err := exported.pack(p, header, r, all, on, tested)
 	if err != nil {
@@ -103,38 +113,46 @@ func (m *probed) limit(ctx context.Context, p *frontier.Point, header export.Com
 	return r.Limit - (p.Bytes - p.TableBytes) - int64(manifestGrowth+manifestGrowthEach*(len(empty)+len(m.Job.Spec.Data.Tasks))), err
 }
 
-// judgePoint fills in the scores of a point, given the tables of its exported model. It returns the score to report, and its records.
-func (c *candidates) judgePoint(ctx context.Context, p *frontier.Point, m, exported *probed, all []stored, limit int64) (on scored, tested *probe.Score, err error) {
-	judged := all
-	if exported != m {
-		if judged, err = m.fitCandidate(ctx, p.Candidate, limit); err != nil {
-			return on, nil, err
-		}
-	}
+// judgePoint fills in the scores of a point, given the tables of its measured and its exported model. It returns the score to report,
+// and its records.
+func (c *candidates) judgePoint(ctx context.Context, j *judge, p *frontier.Point, m, exported *probed, judged, all []stored) (on scored, tested *probe.Score, err error) {
 	measured, err := m.rounded(ctx, p.Candidate, judged, false)
 	if err != nil {
 		return on, nil, err
 	}
-	if tested, err = c.judge.judge(ctx, p, measured.served, replaced{tables: measured.tables}, measured.dense); err != nil {
-		return on, nil, fault.Input(fmt.Errorf("with the budget %s: %w", p.Budget, err))
+	unscored := func(err error) error { return fault.Input(fmt.Errorf("with the budget %s: %w", p.Budget, err)) }
+	if tested, err = j.judge(ctx, p, measured.served, replaced{tables: measured.tables}, measured.dense); err != nil {
+		return on, nil, unscored(err)
 	}
-	if !c.judgesFinal() {
-		return c.judge.test, tested, nil
+	on, shown := j.test, measured
+	if c.judgesFinal() {
+		final, err := exported.rounded(ctx, p.Candidate, all, true)
+		if err == nil {
+			err = c.judgeFinal(ctx, j, p, measured, final)
+		}
+		if err != nil {
+			return on, nil, err
+		}
+		if j.finalTest != nil {
+			on, shown = *j.finalTest, final
+		}
 	}
-	final, err := exported.rounded(ctx, p.Candidate, all, true)
-	if err != nil {
-		return on, nil, err
+	if on != j.valid {
+		if tested, err = j.score(ctx, shown.served, replaced{tables: shown.tables}, shown.dense, on); err != nil {
+			return on, nil, unscored(err)
+		}
 	}
-	atEnd, err := c.judgeFinal(ctx, p, measured, final)
-	return *cmp.Or(c.finalTest, &c.judge.test), cmp.Or(atEnd, tested), err
+	p.Score = j.reported(on, tested)
+	return on, tested, nil
 }
 
 // rounded returns the model with some tables. final says that it has had its final stage.
 func (m *probed) rounded(ctx context.Context, of frontier.Candidate, all []stored, final bool) (rounded, error) {
-	if err := m.listJudged(ctx, final); err != nil {
+	judged, err := m.judgedRows(ctx, final)
+	if err != nil {
 		return rounded{}, err
 	}
-	tables, err := eachTable(len(all), func(i int) (*export.CompactTable, error) { return m.standIn(ctx, i, all[i]) })
+	tables, err := eachTable(len(all), func(i int) (*export.CompactTable, error) { return m.standIn(ctx, i, all[i], judged) })
 	if err != nil {
 		return rounded{}, err
 	}
@@ -219,7 +237,7 @@ func (m *probed) pack(p *frontier.Point, c export.CompactModel, r report.Budget,
 		r.Compact = report.SizesOf(written)
 		r.Full.Quality = qualityOf(t.full)
 		r.Compact.Quality = qualityOf(tested)
-		r.Difference = differenceOf(tested, t.full, t.split)
+		r.Difference = differenceOf(copyOf(tested), copyOf(t.full), t.split)
 		if c.Manifest.Budget, err = json.Marshal(r); err != nil {
 			return err
 		}

@@ -46,12 +46,14 @@ func WithCosts(ctx context.Context, model *probe.Model, counted []*dataset.Batch
 		}
 		defer func() { err = errors.Join(err, m.counted.Close()) }()
 		c := Costs{m, make([]*vectors, len(m.Plan.Tables))}
+		var measured []*sensitivity
 		for t := range c.tables {
 			if c.tables[t], err = m.newVectors(ctx, t); err != nil {
 				return err
 			}
+			measured = append(measured, c.tables[t].sensitivity)
 		}
-		if err := m.measure(ctx, probed, c.tables, nil); err != nil {
+		if err := m.measure(ctx, probed, measured, nil); err != nil {
 			return err
 		}
 		for _, v := range c.tables {

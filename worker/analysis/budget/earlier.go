@@ -127,7 +127,7 @@ func (e earlierChoice) shapeOf(cuts string) frontier.Shape {
 }
 
 // inherit teaches an earlier shape the outputs of today's model. Unlike a cut, that works with any number of records.
-func (c *candidates) inherit(ctx context.Context, shape frontier.Shape) (*distill.Net, error) {
+func (c *candidates) inherit(ctx context.Context, teacher *distill.Teacher, shape frontier.Shape) (*distill.Net, error) {
 	shaped, err := job.FromJSON(shape.Spec)
 	if err != nil {
 		return nil, err
@@ -139,7 +139,7 @@ func (c *candidates) inherit(ctx context.Context, shape frontier.Shape) (*distil
 	if err != nil {
 		return nil, err
 	}
-	return c.teacher.Adopt(ctx, n)
+	return teacher.Adopt(ctx, n)
 }
 
 // From one model to the next, the tables of a kept choice change their size by a factor between these two.

@@ -67,9 +67,7 @@ func encodeRange(ctx context.Context, from ranges, i, threads int, orders []orde
 		tables[at] = append(tables[at], rows...)
 		return nil
 	}, func(uint16, []float32) error { return nil })
-	for at, rows := range tables {
-		tables[at] = sortedByKey(rows, orders[at].Forms)
-	}
+	forEachTable(len(tables), func(at int) { tables[at] = sortedByKey(tables[at], orders[at].Forms) })
 	return tables, err
 }
 
@@ -122,20 +120,19 @@ func (m *full) encode(ctx context.Context, store frontier.Store, of frontier.Can
 	}
 	pass := encoding(ctx, store, of, m.large, m.orders(predicted))
 	err = pass.each(ctx, func(tables [][]byte) error {
-		var e encoded
-		for i, rows := range tables {
-			for len(rows) > 0 {
+		forEachTable(len(tables), func(i int) {
+			var e encoded
+			for rows := tables[i]; len(rows) > 0; {
 				rows = rows[e.read(rows, writers[i].plan.Forms):]
 				writers[i].add(e)
 			}
-		}
+		})
 		return nil
 	})
-	all = make([]stored, len(writers))
-	for i := 0; i < len(all) && err == nil; i++ {
-		all[i], err = writers[i].finish()
+	if err != nil {
+		return nil, err
 	}
-	return all, err
+	return eachTable(len(writers), func(i int) (stored, error) { return writers[i].finish() })
 }
 
 // forgetEncoded deletes the ranges of a candidate whose artifact is stored.

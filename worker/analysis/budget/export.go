@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"runtime"
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
@@ -75,7 +76,7 @@ func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Optio
 			if !o.Keep {
 				c.store.Buckets = slices.Insert(c.store.Buckets, 0, own)
 			}
-			f, err := frontier.SearchFor(*b, c.store.Scorer(ctx, func(all []frontier.Candidate) error { return c.score(ctx, all) }), o.Point)
+			f, err := c.search(ctx, j, o.Point)
 			if err != nil {
 				return err
 			}
@@ -96,6 +97,17 @@ func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Optio
 	return written, errors.Join(err, c.close())
 }
 
+// search runs that of a job in this process, and also has the point with a number encoded.
+func (c *candidates) search(ctx context.Context, j *job.Job, number int) (*frontier.Frontier, error) {
+	defer c.crew.stop()
+	next := work{cores: runtime.GOMAXPROCS(0)}
+	scorer := c.store.Scorer(ctx, func(all []frontier.Candidate) error {
+		next.awaited = all
+		return c.crew.do(ctx, next)
+	})
+	return frontier.SearchAheadFor(j, scorer, number, func(likely []frontier.Candidate) { next.likely = likely })
+}
+
 func noPoint(f *frontier.Frontier, b job.Budget) error {
 	full, least := f.Points[0], f.Points[len(f.Points)-1]
 	switch share := float64(least.Cost) / float64(full.Cost); {
@@ -112,7 +124,7 @@ func noPoint(f *frontier.Frontier, b job.Budget) error {
 func (c *candidates) unpack(ctx context.Context, of frontier.Candidate, dir string) (written *export.Manifest, err error) {
 	file, err := c.store.Get(ctx, of, frontier.ArtifactFile)
 	if err == nil && file == nil {
-		if err = c.score(ctx, []frontier.Candidate{of}); err == nil {
+		if err = c.compute(ctx, of); err == nil {
 			file, err = c.store.Get(ctx, of, frontier.ArtifactFile)
 		}
 	}

@@ -18,30 +18,32 @@ import (
 // The labels show how much of a candidate's difference from the measured model is harmless. Where its artifact differs more
 // from the final model, on the records of that stage, the excess counts as a loss.
 
-// finalOf returns the final model in the shape of a measured one, with its tables.
-func (c *candidates) finalOf(ctx context.Context, cuts string, measured *probed) (*probed, error) {
-	if p := c.finals[cuts]; p != nil {
-		return p, nil
-	}
-	m := c.final
-	if cuts != "" {
-		n, err := c.finalShape(ctx, cuts, measured.net)
+// finalOf returns the final model in the shape of a measured one, with its tables. It needs the probes of that one only at its end.
+func (c *candidates) finalOf(ctx context.Context, cuts string, shape *full) (*probed, error) {
+	return c.finals.of(cuts).get(func() (*probed, error) {
+		m := c.final
+		if cuts != "" {
+			n, err := c.finalShape(ctx, cuts, shape.net)
+			if err != nil {
+				return nil, err
+			}
+			m = m.shaped(n)
+		}
+		tables, _, err := m.newTables(ctx)
 		if err != nil {
 			return nil, err
 		}
-		m = m.shaped(n)
-	}
-	tables, _, _, err := m.newTables(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for i, t := range tables {
-		t.borrow(measured.tables[i].sensitivity)
-		t.prepare()
-		t.leftOut = measured.tables[i].leftOut
-	}
-	c.finals[cuts] = &probed{m, tables, measured.logLoss, map[float64]choice{}}
-	return c.finals[cuts], nil
+		measured, err := c.probe(ctx, cuts, shape)
+		if err != nil {
+			return nil, err
+		}
+		forEachTable(len(tables), func(i int) {
+			tables[i].borrow(measured.tables[i].sensitivity)
+			tables[i].prepare()
+			tables[i].leftOut = measured.tables[i].leftOut
+		})
+		return &probed{full: m, tables: tables, logLoss: measured.logLoss}, nil
+	})
 }
 
 // finalShape teaches a shape the outputs of the final model. That takes no labels. It is what a warm start continues in.
@@ -68,30 +70,29 @@ func (c *candidates) searchStore() frontier.Store {
 }
 
 func (c *candidates) teachFinal(ctx context.Context) (*distill.Teacher, error) {
-	if c.finalTeacher != nil {
-		return c.finalTeacher, nil
-	}
-	recalled, err := c.full.newRecall(ctx)
-	if err == nil {
-		c.finalTeacher, err = c.final.newTeacher(ctx, true, recalled)
-	}
-	return c.finalTeacher, err
+	return c.finalTeacher.get(func() (*distill.Teacher, error) {
+		recalled, err := c.full.newRecall(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return c.final.newTeacher(ctx, true, recalled)
+	})
 }
 
 // judgesFinal reports whether there is a final model with predictions for single records.
 func (c *candidates) judgesFinal() bool { return c.final != nil && c.final.Job.Head().Retrieval == nil }
 
-// examineFinal prepares what judgeFinal compares with.
-func (c *candidates) examineFinal(ctx context.Context) (err error) {
+// examineFinal gives a judge what judgeFinal compares with.
+func (c *candidates) examineFinal(ctx context.Context, j *judge) (err error) {
 	if !c.judgesFinal() {
 		return nil
 	}
-	if c.examiner, err = distill.NewExaminer(ctx, c.full.Model, c.judge.valid.Records); err != nil {
+	if j.examiner, err = distill.NewExaminer(ctx, c.full.Model, j.valid.Records); err != nil {
 		return err
 	}
 	if c.final.Job.TestsAtEnd() {
-		c.finalTest = new(c.judge.test)
-		c.finalTest.full, err = c.judge.score(ctx, c.final.Job, c.final.Rows, c.final.Dense, c.judge.test)
+		j.finalTest = new(j.test)
+		j.finalTest.full, err = j.reference(ctx, c.final, j.test)
 	}
 	return err
 }
@@ -105,14 +106,17 @@ type rounded struct {
 }
 
 // Pull implements trainer.Weights. Compact counts have no folds, so a value that is kept reads its exact counts.
+// Those are the same in every shape, and only the uncut model may lack a compact table of embeddings.
 func (r rounded) Pull(ctx context.Context, version uint64, wanted []client.Rows, _ [][]float32) error {
-	for i, w := range wanted {
+	for _, w := range wanted {
 		t := r.tables[w.Table]
 		if t != nil && int(w.Table) < len(r.Plan.Tables) {
 			t.Gather(w.Values, w.Keys)
 			continue
 		}
-		if err := r.Rows.Pull(ctx, version, wanted[i:i+1], nil); err != nil {
+		source := w
+		source.Table = uint16(r.net.Sources[w.Table])
+		if err := r.trained.Rows.Pull(ctx, version, []client.Rows{source}, nil); err != nil {
 			return err
 		}
 		for at, k := range w.Keys {
@@ -139,10 +143,17 @@ func (c *candidates) missed(ctx context.Context, measured, final rounded) (befor
 	if err != nil {
 		return 0, 0, err
 	}
-	if before, err = measured.missed(ctx, c.examiner); err != nil {
+	j, err := c.judgeOf(ctx)
+	if err != nil {
 		return 0, 0, err
 	}
-	after, err = final.missed(ctx, teacher)
+	err = together(func() (err error) {
+		before, err = measured.missed(ctx, j.examiner)
+		return err
+	}, func() (err error) {
+		after, err = final.missed(ctx, teacher)
+		return err
+	})
 	return before / recalledShare, after / recalledShare, err
 }
 
@@ -172,26 +183,19 @@ func (c *candidates) readmit(ctx context.Context, tables []*table) error {
 // readmitted is the part of the tolerance that leaving out one table may use.
 const readmitted = 0.25
 
-// judgeFinal adds what the exported model of a point loses. With test files, it returns its score on them.
-func (c *candidates) judgeFinal(ctx context.Context, p *frontier.Point, measured, final rounded) (*probe.Score, error) {
+// judgeFinal adds what the exported model of a point loses.
+func (c *candidates) judgeFinal(ctx context.Context, j *judge, p *frontier.Point, measured, final rounded) error {
 	before, after, err := c.missed(ctx, measured, final)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	excess := max(0, after-before)
 	p.Shortfall = max(p.Shortfall+excess, excess)
 	if len(final.net.Folds) > 0 { // folding removes no noise, so the labels cannot excuse what it misses
 		p.Shortfall = max(p.Shortfall, before, after)
 	}
-	p.Refuted = p.Refuted || excess > refutingExcess && c.judge.valid.N >= fewChoices
-	if c.finalTest == nil {
-		return nil, nil
-	}
-	tested, err := c.judge.score(ctx, final.served, replaced{tables: final.tables}, final.dense, *c.finalTest)
-	if err == nil {
-		p.Score = c.judge.reported(*c.finalTest, tested)
-	}
-	return tested, err
+	p.Refuted = p.Refuted || excess > refutingExcess && j.valid.N >= fewChoices
+	return nil
 }
 
 // refutingExcess is from how many tolerances on a shape that is kept from day to day misses something new.

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"math"
-	"runtime"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // table is one of a model's tables after the probes.
@@ -34,40 +32,47 @@ const (
 )
 
 // newTables counts the rows of all tables, which are first those of the embeddings and then those of the counts.
-func (m *full) newTables(ctx context.Context) (tables []*table, embeddings []*vectors, counts []*counters, err error) {
-	embeddings, counts = make([]*vectors, len(m.Plan.Tables)), make([]*counters, len(m.Plan.Counters))
-	for i := range embeddings {
-		if embeddings[i], err = m.newVectors(ctx, i); err != nil {
-			return nil, nil, nil, err
+func (m *full) newTables(ctx context.Context) (tables []*table, counts []*counters, err error) {
+	embeddings := len(m.Plan.Tables)
+	counts = make([]*counters, len(m.Plan.Counters))
+	tables, err = eachTable(embeddings+len(counts), func(i int) (*table, error) {
+		if i < embeddings {
+			v, err := m.newVectors(ctx, i)
+			if err != nil {
+				return nil, err
+			}
+			return &table{coder: v, sensitivity: v.sensitivity}, nil
 		}
-		tables = append(tables, &table{coder: embeddings[i], sensitivity: embeddings[i].sensitivity})
-	}
-	for i := range counts {
-		if counts[i], err = m.newCounters(ctx, i); err != nil {
-			return nil, nil, nil, err
+		c, err := m.newCounters(ctx, i-embeddings)
+		if counts[i-embeddings] = c; err != nil {
+			return nil, err
 		}
-		tables = append(tables, &table{coder: counts[i], sensitivity: counts[i].sensitivity})
-	}
-	return tables, embeddings, counts, nil
+		return &table{coder: c, sensitivity: c.sensitivity}, nil
+	})
+	return tables, counts, err
 }
 
 // probe measures all tables, and returns the log loss of the model.
 func (m *full) probe(ctx context.Context) (tables []*table, logLoss float64, err error) {
-	tables, embeddings, counts, err := m.newTables(ctx)
+	tables, counts, err := m.newTables(ctx)
 	if err != nil {
 		return nil, 0, err
+	}
+	var measured []*sensitivity
+	for _, t := range tables {
+		measured = append(measured, t.sensitivity)
 	}
 	records, split, err := m.records(ctx, probedRecords, "valid")
 	if err == nil {
-		err = m.measure(ctx, records, embeddings, counts)
+		err = m.measure(ctx, records, measured, counts)
 	}
 	if err != nil {
 		return nil, 0, err
 	}
-	for _, t := range tables {
-		t.settle(records.N, split == "valid", m.Job.Spec.From != nil)
-		t.prepare()
-	}
+	forEachTable(len(tables), func(i int) {
+		tables[i].settle(records.N, split == "valid", m.Job.Spec.From != nil)
+		tables[i].prepare()
+	})
 	var pieces []*dataset.Batch
 	for i, n := 0, min(ablatedPieces, len(records.Pieces)); i < n; i++ {
 		pieces = append(pieces, records.Pieces[i*len(records.Pieces)/n])
@@ -112,11 +117,6 @@ func (m *full) leaveOut(ctx context.Context, tables []*table, pieces []*dataset.
 	return nil
 }
 
-// eachTable works on so many tables with all processors.
-func eachTable[T any](n int, f func(table int) (T, error)) ([]T, error) {
-	return parallel.Map(n, runtime.GOMAXPROCS(0), f)
-}
-
 // choice has the plans of all tables at one price.
 type choice struct {
 	price       float64
@@ -125,22 +125,22 @@ type choice struct {
 }
 
 func (m *probed) choose(price float64) choice {
-	if c, known := m.choices[price]; known {
-		return c
-	}
-	c := choice{price: price}
-	c.plans, _ = eachTable(len(m.tables), func(i int) (*plan, error) { // which cannot fail
-		t := m.tables[i]
-		if t.leftOut != "" {
-			return emptyPlan(t.absent), nil
+	c, _ := m.choices.of(price).get(func() (choice, error) { // which cannot fail
+		c := choice{price: price, plans: make([]*plan, len(m.tables))}
+		forEachTable(len(m.tables), func(i int) { c.plans[i] = m.tables[i].planAt(price) })
+		for _, p := range c.plans {
+			c.bytes, c.loss = c.bytes+float64(p.bits/8), c.loss+p.loss
 		}
-		return t.plan(price), nil
+		return c, nil
 	})
-	for _, p := range c.plans {
-		c.bytes, c.loss = c.bytes+float64(p.bits/8), c.loss+p.loss
-	}
-	m.choices[price] = c
 	return c
+}
+
+func (t *table) planAt(price float64) *plan {
+	if t.leftOut != "" {
+		return emptyPlan(t.absent)
+	}
+	return t.plan(price)
 }
 
 const (

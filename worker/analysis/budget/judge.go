@@ -8,6 +8,7 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/analysis/internal/distill"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/internal/blend"
 	"github.com/fathom-train/fathom/worker/trainer"
@@ -24,6 +25,9 @@ type judge struct {
 	recalled *recalled
 	// lists is nil unless the model is of an event log, whose served lists are judged instead of its towers.
 	lists *blend.Trial
+	// examiner has the validation records, and finalTest the final model's score on the test files. Both may be nil: see final.go.
+	examiner  *distill.Teacher
+	finalTest *scored
 }
 
 // fewChoices is the least number of held-out ones that can show that a smaller model has lists as good.
@@ -40,7 +44,7 @@ type scored struct {
 func newJudge(ctx context.Context, m *full, final *job.Job) (j *judge, err error) {
 	read := func(most int64, splits ...string) (s scored, err error) {
 		if s.Records, s.split, err = m.records(ctx, most, splits...); err == nil {
-			s.full, err = j.score(ctx, m.Job, m.Rows, m.Dense, s)
+			s.full, err = j.reference(ctx, m, s)
 		}
 		return s, err
 	}
@@ -65,6 +69,25 @@ func newJudge(ctx context.Context, m *full, final *job.Job) (j *judge, err error
 		}
 	}
 	return j, nil
+}
+
+// reference returns the score of a full model, with which all candidates are compared.
+func (j *judge) reference(ctx context.Context, m *full, on scored) (*probe.Score, error) {
+	s, err := j.score(ctx, m.Job, m.Rows, m.Dense, on)
+	if err == nil {
+		s.AUCError(s) // ranks its records once for all copies
+	}
+	return s, err
+}
+
+// copyOf returns a score for one goroutine. Comparisons write into it.
+func copyOf(s *probe.Score) *probe.Score {
+	own := *s
+	own.Tasks = nil
+	for _, task := range s.Tasks {
+		own.Tasks = append(own.Tasks, copyOf(task))
+	}
+	return &own
 }
 
 // score measures a model on some records, or by its lists.
@@ -96,7 +119,8 @@ func mainMetric(s *probe.Score) string {
 	return eval.AUC
 }
 
-// judge fills in the scores of a point, and returns those that it reports. Every task counts, with its main metric and the monitored one.
+// judge fills in the shortfall of a point, and returns its score on the validation records. Every task counts, with its main metric
+// and the monitored one.
 func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows trainer.Weights, dense [][]float32) (*probe.Score, error) {
 	s, err := j.score(ctx, of, rows, dense, j.valid)
 	if err != nil {
@@ -124,12 +148,6 @@ func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows 
 		}
 		p.Shortfall = max(p.Shortfall, j.recalled.shortfall(predictions))
 	}
-	if j.test != j.valid {
-		if s, err = j.score(ctx, of, rows, dense, j.test); err != nil {
-			return nil, err
-		}
-	}
-	p.Score = j.reported(j.test, s)
 	return s, nil
 }
 
@@ -164,7 +182,7 @@ func (j *judge) reported(on scored, s *probe.Score) frontier.Score {
 
 func (on scored) compare(s *probe.Score, task int, metric string) frontier.Score {
 	r := frontier.Score{Split: on.split, Task: s.EachTask()[task].Result.Task, Metric: metric}
-	r.Value, r.Difference, r.Margin = s.Compare(on.full, task, metric)
+	r.Value, r.Difference, r.Margin = s.Compare(copyOf(on.full), task, metric)
 	r.Margin *= sigmas
 	return r
 }

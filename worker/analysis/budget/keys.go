@@ -60,6 +60,12 @@ func (r recorder) Pull(ctx context.Context, _ uint64, wanted []client.Rows, _ []
 	return ctx.Err()
 }
 
+// sorted returns, by table, the different keys in ascending order, with those that all values share.
+func (r recorder) sorted(plan *embedding.Plan) [][]shard.Key {
+	forEachTable(len(r), func(table int) { r[table] = distinct(append(r[table], sharedKeys(plan, table)...)) })
+	return r
+}
+
 // readKeys returns, by table, the ascending keys that a search reads. They depend on the records and not on the weights, so
 // it has a model without any weights read them. The final model is only taught, unless there are test files.
 func (m *full) readKeys(ctx context.Context, final bool) ([][]shard.Key, error) {
@@ -71,15 +77,11 @@ func (m *full) readKeys(ctx context.Context, final bool) ([][]shard.Key, error) 
 		}
 	}
 	blank := *m
-	blank.Model = new(*m.Model)
-	blank.Rows = probe.NewRows(read, len(read))
+	blank.weights = read
 	if _, err := blank.newTeacher(ctx, final, &recall{}); err != nil {
 		return nil, err
 	}
-	for table := range read {
-		read[table] = distinct(append(read[table], sharedKeys(m.Plan, table)...))
-	}
-	return read, nil
+	return read.sorted(m.Plan), nil
 }
 
 // judgedKeys returns, by table, the ascending keys of the records on which the trained model's candidates are probed and judged.
@@ -109,10 +111,7 @@ func (m *full) judgedKeys(ctx context.Context) ([][]shard.Key, error) {
 			all[table] = append(all[table], keys...)
 		}
 	}
-	for table := range all {
-		all[table] = distinct(append(all[table], sharedKeys(m.Plan, table)...))
-	}
-	return all, nil
+	return all.sorted(m.Plan), nil
 }
 
 // errUnsampled keeps a row that the sample lacks from passing for one that the model lacks.

@@ -1,6 +1,7 @@
 // Package budget fits a trained model into a size (spec.budget.serving), and compares it with other ways to get there.
 //
-// It scores the candidates that package frontier proposes (candidates.go), whose shapes come from package distill.
+// It scores the candidates that package frontier proposes (candidates.go), several at a time (crew.go). Their
+// shapes come from package distill.
 // Probes on held-out records measure how much an error in a row would raise the loss (probes.go). All tables then get one
 // price for a bit. At that price each decides which rows it keeps and how many bits their keys and numbers get (vectors.go,
 // counters.go), and the price is moved until the files fit (fit.go).
@@ -39,18 +40,18 @@ type full struct {
 	weights, frequencies trainer.Weights
 	// counted is the artifact with the frequencies, and nil if there is none.
 	counted *export.Artifact
-	// summaries has one for each table of the artifact, which is nil until it is needed.
-	summaries []*summary
+	// summaries has one for each table of the artifact.
+	summaries []lazy[*summary]
 	// large has the rows of a model that is searched on a sample, and is otherwise nil.
 	large ranges
 	// judged has, by table of a large model, the ascending keys that the judged records read or that a recall puts into them.
-	judged [][]shard.Key
+	judged *lazy[[][]shard.Key]
 	*samples
 }
 
 // newFull returns a model as it was trained, without its frequencies and its records.
 func newFull(of *probe.Model) (m *full, err error) {
-	m = &full{Model: of, weights: of.Artifact, summaries: make([]*summary, len(of.Artifact.Manifest.Tables))}
+	m = &full{Model: of, weights: of.Artifact, summaries: make([]lazy[*summary], len(of.Artifact.Manifest.Tables)), judged: new(lazy[[][]shard.Key])}
 	m.trained = m
 	m.net, err = distill.Whole(of.Job, of.Dense)
 	return m, err

@@ -18,7 +18,7 @@ var sampledAbove uint64 = frontier.SampledRows
 
 // newCandidates returns those of the checkpoint at a location, without their store. root is as in Options.
 func newCandidates(location, root string) *candidates {
-	c := &candidates{}
+	c := candidatesOf(nil)
 	c.open = func(ctx context.Context) (measured, final *full, err error) {
 		err = c.eachModel(ctx, location, root, func(at string, isFinal bool, sample *sampler) (err error) {
 			var m *full

@@ -60,11 +60,11 @@ func (m *full) predict(ctx context.Context, table int, p *plan) (stored, error) 
 
 // standIn returns a predicted table with the rows of the judged keys. Each of these keys meets another row with its short key
 // as often as it would in the whole table, so the scores include the false matches.
-func (m *full) standIn(ctx context.Context, table int, s stored) (*export.CompactTable, error) {
+func (m *full) standIn(ctx context.Context, table int, s stored, judged [][]shard.Key) (*export.CompactTable, error) {
 	if len(s.kept) == 0 {
 		return s.CompactTable, nil
 	}
-	keys := m.trained.judged[m.net.Sources[table]]
+	keys := judged[m.net.Sources[table]]
 	var own []encoded
 	encode := s.plan.encoder()
 	err := m.scanKeys(ctx, table, keys, func(k shard.Key, row []float32, frequency float32) {
@@ -96,26 +96,27 @@ func (m *full) standIn(ctx context.Context, table int, s stored) (*export.Compac
 	return whole.CompactTable, err
 }
 
-// listJudged fills in the keys that standIn needs.
-func (m *full) listJudged(ctx context.Context, final bool) error {
-	if m = m.trained; m.large == nil || m.judged != nil {
-		return nil
+// judgedRows returns the keys that standIn needs, or nil if the model is not large.
+func (m *full) judgedRows(ctx context.Context, final bool) ([][]shard.Key, error) {
+	if m = m.trained; m.large == nil {
+		return nil, nil
 	}
-	list := m.judgedKeys
-	if final {
-		list = func(ctx context.Context) ([][]shard.Key, error) { return m.readKeys(ctx, true) }
-	}
-	all, err := list(ctx)
-	if err != nil {
-		return err
-	}
-	for table := 0; table < len(all) && m.Job.Spec.From != nil; table++ {
-		of, err := m.summary(ctx, table)
-		if err != nil {
-			return err
+	return m.judged.get(func() (all [][]shard.Key, err error) {
+		if final {
+			all, err = m.readKeys(ctx, true)
+		} else {
+			all, err = m.judgedKeys(ctx)
 		}
-		all[table] = distinct(append(all[table], of.least(sampledRows)...))
-	}
-	m.judged = all
-	return nil
+		if err != nil {
+			return nil, err
+		}
+		for table := 0; table < len(all) && m.Job.Spec.From != nil; table++ {
+			of, err := m.summary(ctx, table)
+			if err != nil {
+				return nil, err
+			}
+			all[table] = distinct(append(all[table], of.least(sampledRows)...))
+		}
+		return all, nil
+	})
 }

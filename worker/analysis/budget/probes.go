@@ -2,18 +2,12 @@ package budget
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"math"
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/kernel"
-	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/ps/client"
-	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/analysis/matrix"
-	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
@@ -167,95 +161,4 @@ func (m *full) curvature(logits []float32, b *dataset.Batch, piece uint64) {
 	for i, w := range b.Samples {
 		kernel.Scale(float32(math.Sqrt(float64(w))), logits[i*head.Logits:][:head.Logits])
 	}
-}
-
-// measure runs the network backward on records, and adds the gradients of all rows that they read to their tables.
-func (m *full) measure(ctx context.Context, records *probe.Records, embeddings []*vectors, counts []*counters) error {
-	scored := *m.Job // only a pass for training can go backward
-	scored.Spec.Model = scored.Spec.Model.AsScored()
-	net, err := scored.Network()
-	if err != nil {
-		return err
-	}
-	recalled, err := m.newRecall(ctx)
-	if err != nil {
-		return err
-	}
-	for piece, b := range records.Pieces {
-		b = recalled.into(b, piece)
-		samples := embedding.Samples{N: b.N, Keys: b.Keys, Weights: b.Weights, Offsets: b.Offsets}
-		seen, keys, tables, err := probe.Occurrences(ctx, m.Plan, m.Rows, samples)
-		if err != nil {
-			return err
-		}
-		columns := probe.Columns(m.Plan, seen, tables)
-		logits := slices.Clone(net.Forward(m.Dense, model.Input{N: b.N, Columns: columns, Events: seen.Spans, Dense: b.Dense, Train: true, Share: 1}))
-		m.curvature(logits, b, uint64(piece))
-		gradients := zerosLike(columns)
-		net.Backward(m.Dense, logits, zerosLike(m.Dense), gradients)
-		for t := range tables {
-			tables[t].Grads = make([]float32, len(tables[t].Values))
-		}
-		m.Plan.Scatter(tables, seen, gradients)
-		for t, v := range embeddings {
-			width := m.Plan.Tables[t].Width
-			frequencies, err := m.frequenciesOf(ctx, t, keys[t][:len(keys[t])-len(m.Plan.Tables[t].Common)])
-			if err != nil {
-				return err
-			}
-			for i, f := range frequencies {
-				v.read(octave(f), tables[t].Grads[i*width:(i+1)*width])
-			}
-		}
-		for _, c := range counts {
-			if err := c.measure(ctx, m, b, gradients); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// measure adds the gradients of the numbers that the fields compute from a value's counts.
-func (c *counters) measure(ctx context.Context, m *full, b *dataset.Batch, gradients [][]float32) error {
-	width := len(c.diagonal)
-	byRecord, at := make([]float32, b.N*width), 0
-	for _, s := range c.statistics {
-		alone := m.Plan.Only(s.Field)
-		alone.Counters = nil
-		for _, k := range s.Rows {
-			row, err := probe.Input(ctx, alone, m.Rows, embedding.Samples{N: 1, Keys: []shard.Key{k}, Weights: []float32{1}, Offsets: []int32{0, 1}})
-			if err != nil {
-				return err
-			}
-			for column, v := range row {
-				for i := range b.N {
-					byRecord[i*width+at] += kernel.Dot(v, gradients[column][(i*b.Fields+s.Field)*len(v):][:len(v)])
-				}
-			}
-			at++
-		}
-	}
-	gradient := make([]float32, width)
-	wanted := []client.Rows{{Table: uint16(c.table), Width: embedding.CounterWidth, Values: make([]float32, embedding.CounterWidth)}}
-	for i := range b.N {
-		entry := i*b.Fields + c.statistics[0].Field
-		for o := b.Offsets[entry]; o < b.Offsets[entry+1]; o++ {
-			wanted[0].Keys = b.Keys[o : o+1]
-			if err := m.Rows.Pull(ctx, 0, wanted, nil); err != nil {
-				return err
-			}
-			copy(gradient, byRecord[i*width:])
-			kernel.Scale(b.Weights[o], gradient)
-			c.read(tallyOf(wanted[0].Values).class(), gradient)
-		}
-	}
-	return nil
-}
-
-func zerosLike(all [][]float32) (zeros [][]float32) {
-	for _, v := range all {
-		zeros = append(zeros, make([]float32, len(v)))
-	}
-	return zeros
 }

@@ -134,14 +134,14 @@ func (s *sampler) take(ctx context.Context, i, threads int) (rangeSample, error)
 	for range s.wanted {
 		r.Summaries = append(r.Summaries, newSummary())
 	}
-	var mu sync.Mutex
+	locks := make([]sync.Mutex, len(s.wanted))
 	err := s.read(ctx, i, threads, func(b fsm.CountedRows) error {
 		wanted := make([]bool, len(b.Keys))
 		for n, k := range b.Keys {
 			wanted[n] = s.wanted[b.Table].find(k) >= 0
 		}
-		mu.Lock()
-		defer mu.Unlock()
+		locks[b.Table].Lock()
+		defer locks[b.Table].Unlock()
 		width, rows := s.head.Schema.Tables[b.Table].Width(), &r.Rows[b.Table]
 		for n, k := range b.Keys {
 			row := b.Weights[n*width:][:width]
@@ -156,10 +156,10 @@ func (s *sampler) take(ctx context.Context, i, threads int) (rangeSample, error)
 		r.Dense[id] = slices.Clone(weights)
 		return nil
 	})
-	for table, of := range r.Summaries {
-		of.complete()
-		r.Rows[table] = s.needed(table, of, r.Rows[table])
-	}
+	forEachTable(len(r.Rows), func(table int) {
+		r.Summaries[table].complete()
+		r.Rows[table] = s.needed(table, r.Summaries[table], r.Rows[table])
+	})
 	return r, err
 }
 
@@ -199,13 +199,14 @@ func (s *sampler) open(ctx context.Context) (*full, error) {
 		for id, weights := range r.Dense {
 			dense[id] = weights
 		}
-		for table, of := range summaries {
+		forEachTable(len(summaries), func(table int) {
+			of := summaries[table]
 			of.merge(r.Summaries[table]) // later ranges have greater keys, so they displace none
 			for row := range slices.Chunk(s.needed(table, of, r.Rows[table]), s.sampledBytes(table)) {
 				keys[table] = append(keys[table], shard.Key(binary.LittleEndian.Uint64(row)))
 				values[table] = append(values[table], arrow.Float32Traits.CastFromBytes(row[8:])...)
 			}
-		}
+		})
 		return nil
 	})
 	if err != nil {
@@ -223,7 +224,10 @@ func (s *sampler) open(ctx context.Context) (*full, error) {
 	if err != nil {
 		return nil, errors.Join(err, m.close())
 	}
-	m.Artifact.Manifest, m.samples, m.summaries, m.large = sized, s.blank.samples, summaries, s.checkpointRanges
+	m.Artifact.Manifest, m.samples, m.large = sized, s.blank.samples, s.checkpointRanges
+	for table, of := range summaries {
+		m.summaries[table] = lazy[*summary]{known: true, value: of}
+	}
 	m.weights, m.frequencies, m.Rows = rows, sampledFrequencies(rows), probe.NewRows(rows, len(keys))
 	return m, nil
 }

@@ -16,13 +16,13 @@ import (
 // samples reads records of a job's data, and keeps them for all candidates.
 type samples struct {
 	data job.Data
-	read map[string]*probe.Records
+	read perKey[string, lazy[*probe.Records]]
 	// seen are the held-out splits that the model has trained on.
 	seen []string
 }
 
 func samplesOf(j *job.Job, root string) *samples {
-	s := &samples{data: j.Spec.Data.Records(root), read: map[string]*probe.Records{}}
+	s := &samples{data: j.Spec.Data.Records(root)}
 	if j.Spec.Data.Events != nil { // the validation split stands for the newest events
 		s.seen = []string{"test"}
 	}
@@ -60,14 +60,13 @@ func (s *samples) excerpt(ctx context.Context) dataset.Excerpt {
 // records reads a sample of the first of some splits that the job has, or else of its training records, and names that split.
 func (s *samples) records(ctx context.Context, most int64, splits ...string) (*probe.Records, string, error) {
 	split := append(slices.DeleteFunc(splits, func(name string) bool { return !s.has(name) }), "train")[0]
-	key := fmt.Sprint(split, most)
-	if r := s.read[key]; r != nil {
-		return r, split, nil
-	}
-	data, err := s.excerpt(ctx).OpenScoring(ctx, s.data, split, quiet)
-	if err != nil {
-		return nil, "", fmt.Errorf("a budget is measured on the %s split: %w", split, err)
-	}
-	s.read[key], err = probe.Read(ctx, data, split, most)
-	return s.read[key], split, errors.Join(err, data.Close())
+	records, err := s.read.of(fmt.Sprint(split, most)).get(func() (*probe.Records, error) {
+		data, err := s.excerpt(ctx).OpenScoring(ctx, s.data, split, quiet)
+		if err != nil {
+			return nil, fmt.Errorf("a budget is measured on the %s split: %w", split, err)
+		}
+		records, err := probe.Read(ctx, data, split, most)
+		return records, errors.Join(err, data.Close())
+	})
+	return records, split, err
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
@@ -28,13 +27,14 @@ func Shrink(ctx context.Context, location, dir string, o Options) (written *expo
 		if m.Job.Spec.Data.Events != nil {
 			return fault.Input(errors.New("a budget needs the records of the event log, which lie beside the checkpoints: name the working directory or the model store"))
 		}
-		c := &candidates{store: frontier.Store{Hash: m.Artifact.Manifest.StateHash}, open: func(ctx context.Context) (*full, *full, error) {
+		c := candidatesOf(func(ctx context.Context) (*full, *full, error) {
 			m, err := openUncounted(ctx, from.Artifact, cmp.Or(o.Root, artifact.DataRoot(ctx, from.Artifact)), true)
 			if err == nil {
 				m.hideSeen(m.Job)
 			}
 			return m, nil, err
-		}}
+		})
+		c.store.Hash = m.Artifact.Manifest.StateHash
 		if written, err = c.export(ctx, m.Job, dir, o); err == nil && written == nil {
 			written, err = m.Artifact.Copy(ctx, dir)
 		}

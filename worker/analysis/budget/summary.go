@@ -141,15 +141,10 @@ func (s *summary) least(n int) (keys []shard.Key) {
 // summary returns that of a table of the model's shape. That of a sample is there from the start.
 func (m *full) summary(ctx context.Context, table int) (*summary, error) {
 	source := m.net.Sources[table]
-	if s := m.summaries[source]; s != nil {
-		return s, nil
-	}
-	s := newSummary()
-	err := m.trained.scan(ctx, source, func(k shard.Key, row []float32, frequency float32) { s.add(m.trained.Plan, source, k, row, frequency) })
-	if err != nil {
-		return nil, err
-	}
-	s.complete()
-	m.summaries[source] = s
-	return s, nil
+	return m.summaries[source].get(func() (*summary, error) {
+		s := newSummary()
+		err := m.trained.scan(ctx, source, func(k shard.Key, row []float32, frequency float32) { s.add(m.trained.Plan, source, k, row, frequency) })
+		s.complete()
+		return s, err
+	})
 }

@@ -117,9 +117,6 @@ func (v *vectors) principal() *frame {
 
 // plan implements coder.
 func (v *vectors) plan(price float64) *plan {
-	var plans []*plan
-	for _, f := range v.frames {
-		plans = append(plans, v.fitForms(f, price))
-	}
+	plans, _ := eachTable(len(v.frames), func(i int) (*plan, error) { return v.fitForms(v.frames[i], price), nil }) // which cannot fail
 	return slices.MinFunc(plans, func(a, b *plan) int { return cmp.Compare(a.cost(price), b.cost(price)) })
 }
