@@ -15,7 +15,7 @@ from typing import Any
 import cgroups
 import cluster_fit
 import cluster_runs
-from cluster_jobs import JOBS, Cluster, fathom
+from cluster_jobs import JOBS, Cluster
 from cluster_runs import Trial
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -161,11 +161,7 @@ def store(args: argparse.Namespace, name: str, table: Table) -> None:
     rows = measured(args, table)
     show(name, rows)
     require_idle_cores()
-    simd = json.loads(fathom(args.fathom.resolve(), ROOT, "version", "-o", "json"))["cpu"]
-    machine = quality.origin() | {"cores": CORES, "simd": simd}
-    quality.store(quality.FIGURE_RESULTS, {"table": f"cluster {name}", "rows": rows, "rounds": args.rounds} | machine, "table")
-    for page in quality.GENERATED:
-        page.write_text(quality.current(page))
+    quality.store_timing(args.fathom.resolve(), f"cluster {name}", rows, args.rounds)
 
 
 def main() -> None:

@@ -69,6 +69,15 @@ def store(file: Path, result: Result, *key: str) -> None:
     file.write_text("".join(json.dumps(by_run[run]) + "\n" for run in sorted(by_run)))
 
 
+def store_timing(binary: Path, table: str, rows: list[Result], rounds: int) -> None:
+    """Replace a table of medians, and rewrite the manual."""
+    simd = json.loads(subprocess.check_output([binary, "version", "-o", "json"]))["cpu"]
+    machine = origin() | {"cores": len(os.sched_getaffinity(0)), "simd": simd}
+    store(FIGURE_RESULTS, {"table": table, "rows": rows, "rounds": rounds} | machine, "table")
+    for page in GENERATED:
+        page.write_text(current(page))
+
+
 def current(page: Path) -> str:
     if page == SCREEN:
         return screen.draw(stored(FIGURE_RESULTS))

@@ -145,6 +145,6 @@ def manual(page: str, results: list[Result], figures: list[Result]) -> str:
         "wins": _wins(results),
         "headline": _headline(results, figures),
     }
-    made |= dict.fromkeys([*FIGURES, *(f"cluster {name}" for name in cluster.TABLES)], "No measurement is stored.\n")
+    made |= dict.fromkeys([*FIGURES, "phases", *(f"cluster {name}" for name in cluster.TABLES)], "No measurement is stored.\n")
     made |= {one["table"]: figure(one) for one in figures}
     return re.sub(r"(<!-- table: (.*?) -->\n).*?(<!-- end -->)", lambda m: m[1] + made[m[2]] + m[3], page, flags=re.DOTALL)
