@@ -100,9 +100,6 @@ type Server struct {
 	connections atomic.Int64
 	// listeners of http and of grpc.
 	listeners [2]net.Listener
-	// floor is heap ballast. The tables live outside the heap, so without it the garbage collector would run hundreds
-	// of times a second. It is never written, so it takes no physical memory.
-	floor []byte
 }
 
 // New opens the models and listens.
@@ -111,7 +108,8 @@ func New(ctx context.Context, c Config) (s *Server, err error) {
 	if c.TableCache != "" {
 		garbage = min(garbage, 32<<20) // the memory is of more use as page cache
 	}
-	s = &Server{Config: c, models: map[string]*followed{}, metrics: newMetrics(c.Registry), floor: make([]byte, garbage)}
+	keepBallast(garbage)
+	s = &Server{Config: c, models: map[string]*followed{}, metrics: newMetrics(c.Registry)}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.close())
