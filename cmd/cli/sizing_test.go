@@ -201,6 +201,11 @@ func TestWorkersRequestTheCoresThatTheEstimateAssumes(t *testing.T) {
 			t.Errorf("%s records: a worker requests %d cores, want %d as in\n%s", records, got, want, explained)
 		}
 	}
+	// One lane for each worker, no pipeline and no network leave little to do side by side.
+	sets, _, _ := pods(t, "--rows", "800000000", "--train-rows", "4200000000", "--set", "spec.train.lanes=2", "--set", "spec.train.pipeline_depth=0", "--set", "spec.model.hidden=[8]")
+	if got := sets["worker"].Template.Spec.Containers[0].Resources.Requests.Cpu().Value(); got != 3 {
+		t.Errorf("a worker that gains little from more cores requests %d", got)
+	}
 	if _, explained, _ := command(t, nil, "job", "explain", terabyte, "--worker-cpu", "4000"); !strings.Contains(explained, "machines of 4 cores") {
 		t.Errorf("--worker-cpu does not count in\n%s", explained)
 	}

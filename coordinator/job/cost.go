@@ -68,6 +68,6 @@ func (j *Job) costs(workers, servers, shards int) (cost.Job, error) {
 	c.Tables = len(j.Spec.Data.ResolvedFields()) // long tails get a min_count, and with it a table for each field
 	c.ShardBytes = slices.Max(bytes)
 	c.Unlogged = shards == 1 && c.Replicas == 1 && !j.Async()
-	c.Relayed = relaysGain(c, workers, servers)
+	c.Relayed = cost.RelaysGain(c, workers, servers)
 	return c, nil
 }

@@ -5,10 +5,9 @@ import (
 	"io"
 	"math"
 	"strings"
-)
 
-// worthGain is how many times as fast more machines must make a job for them to be named.
-const worthGain = 1.1
+	"github.com/fathom-train/fathom/coordinator/internal/cost"
+)
 
 // explainSpeed reports how fast the job would train, what bounds that, and what would make it faster.
 func (j *Job) explainSpeed(w io.Writer, m Machines) error {
@@ -35,12 +34,12 @@ func (j *Job) explainSpeed(w io.Writer, m Machines) error {
 		if err != nil {
 			return err
 		}
-		if gain := speed.Seconds / then.Seconds; gain >= worthGain {
+		if gain := speed.Seconds / then.Seconds; gain >= cost.WorthGain {
 			gains = append(gains, fmt.Sprintf("%s (%.1f times as fast)", more.what, gain))
 		}
 	}
 	if len(gains) == 0 {
-		gains = append(gains, fmt.Sprintf("nothing, because twice the machines or the cores of one role would gain less than %.0f %%", 100*(worthGain-1)))
+		gains = append(gains, fmt.Sprintf("nothing, because twice the machines or the cores of one role would gain less than %.0f %%", 100*(cost.WorthGain-1)))
 	}
 	fmt.Fprintf(w, "# speed, estimated for workers on machines of %s, servers of %s and 10 Gbit/s: at most %s records a second, bound by %s\n",
 		coresText(m.Cores), coresText(m.ServerCores), threeDigits(speed.RecordsPerSecond), speed.Bound)

@@ -77,7 +77,7 @@ func (s scenario) run(t *testing.T) stepTime {
 	if each := train.Lanes / lanes; each*lanes != train.Lanes || bits.OnesCount(uint(each*s.Shrink)) != 1 {
 		t.Fatalf("Shrink and a worker's share of the %d lanes must be powers of two", train.Lanes)
 	}
-	m := &timing{scenario: s, records: train.BatchSize / lanes, compute: estimate.Compute, lanes: lanes,
+	m := &timing{scenario: s, records: train.BatchSize / lanes, step: estimate, lanes: lanes,
 		free: map[resource]time.Time{}, began: map[uint64][]time.Time{}}
 	// Steps come in bursts of as many as are under way at once. The first burst finds all queues empty.
 	burst := 1 + full.Depth()

@@ -14,6 +14,7 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/replica"
@@ -30,9 +31,9 @@ const tick = 20 * time.Microsecond
 // processors' work are those of the estimate.
 type timing struct {
 	scenario
-	records int     // of a worker in a step
-	compute float64 // its seconds for them
-	lanes   int     // one for each busy worker: the sum of its lanes is all that others see
+	records int          // of a worker in a step
+	step    job.StepCost // has its seconds for them, and the gain of the cores
+	lanes   int          // one for each busy worker: the sum of its lanes is all that others see
 
 	mu    sync.Mutex
 	free  map[resource]time.Time
@@ -65,8 +66,7 @@ func (m *timing) whole(n int) float64 { return float64(n * m.Shrink) }
 
 // work spends CPU seconds on a server's cores.
 func (m *timing) work(node string, seconds float64) {
-	_, cores := m.Usable()
-	sleepUntil(m.use("cores", node, seconds/cores))
+	sleepUntil(m.use("cores", node, seconds/m.step.ServerGain))
 }
 
 // write sends piece by piece, so that connections share a link evenly, as those of TCP do.
@@ -211,8 +211,7 @@ func (w *standIn) Compute(step uint64, lane int) {
 	w.mu.Lock()
 	w.began[step] = append(w.began[step], time.Now())
 	w.mu.Unlock()
-	cores, _ := w.Usable()
-	seconds := w.compute + time.Duration(w.calls.Swap(0)).Seconds()/cores
+	seconds := w.step.Compute + time.Duration(w.calls.Swap(0)).Seconds()/w.step.WorkerGain
 	seconds *= 1 + w.Jitter*(rand.New(rand.NewPCG(uint64(lane), step)).ExpFloat64()-1)
 	if lane == w.lanes-1 {
 		seconds *= w.Slowest

@@ -11,7 +11,7 @@ const (
 
 // FirstPass returns the seconds in which some workers make the first pass over so many records.
 func FirstPass(j Job, m Machines, records int64, workers int) float64 {
-	cores, _ := m.Usable()
+	cores := besideLaw.gain(m.Cores)
 	return m.slowdown() * float64(records) * float64(j.Fields) * perSurveyed / cores / float64(workers)
 }
 
@@ -19,15 +19,15 @@ func FirstPass(j Job, m Machines, records int64, workers int) float64 {
 func Evaluation(j Job, m Machines, scored, decoded int64, workers int) float64 {
 	n := float64(scored)
 	values := n * float64(j.Fields*j.Width) * fitted.Value
-	shared := float64(forwardShare*n*float64(j.Weights)*fitted.Weight) + float64((1-serialShare)*values) + float64(float64(decoded)*float64(j.Fields)*fitted.Field)
-	cores, _ := m.Usable()
-	return m.slowdown() * ((shared/cores+float64(serialShare*values))/float64(workers) + float64(n*perSorted))
+	shared := float64(forwardShare*n*float64(j.Weights)*fitted.Weight) + float64(values) + float64(float64(decoded)*float64(j.Fields)*fitted.Field)
+	cores := besideLaw.gain(m.Cores)
+	return m.slowdown() * (shared/cores/float64(workers) + float64(n*perSorted))
 }
 
 // Checkpoint returns the seconds in which the servers write a model of so many bytes. Each shard is written by one thread.
 func Checkpoint(j Job, m Machines, bytes int64, servers int) float64 {
 	writers := float64(min(j.Shards, servers))
-	_, cores := m.Usable()
+	cores := besideLaw.gain(m.serverCores())
 	threads := min(float64(j.Shards), writers*cores)
 	return float64(bytes) * max(m.slowdown()*perStored/threads, 1/(writers*m.Disk))
 }

@@ -2,7 +2,7 @@
 //
 // A step takes as long as its slowest resource, or as the chain from pull to update divided by the number of steps that
 // are under way at once, and longer where the two are close. The prices of the work are fitted to the CPU times of real
-// processes. The timed simulation in e2e/sim has the same prices, so it checks only how the parts of a step overlap.
+// processes, and the gain of more cores to their speed-ups. The timed simulation in e2e/sim has the same prices, so it checks only how the parts of a step overlap.
 package cost
 
 import "math"
@@ -38,8 +38,6 @@ func Typical() Machines { return Machines{Cores: 16, Link: 1.15e9, Disk: 500e6, 
 const (
 	// perSync is the seconds for syncing a log.
 	perSync = 0.5e-3
-	// serialShare is the part of Work.Value that the threads of a lane cannot divide, by a profile with 16 of them.
-	serialShare = 0.35
 	// jitter is the standard deviation of a worker's time for a step, as a share of it.
 	jitter = 0.1
 	// Even without a pipeline, a part of the less busy role's CPU time passes beside the other's: a worker loads its next batch,
@@ -59,25 +57,41 @@ type Step struct {
 	Bound string
 	// WorkerCPU and ServerCPU are the CPU seconds of the busiest worker and server.
 	WorkerCPU, ServerCPU float64
+	// WorkerGain and ServerGain are how many times as fast as one core their cores are, if a worker has enough lanes.
+	WorkerGain, ServerGain float64
 	// Relayed is that of the job.
 	Relayed bool
 	// working is the seconds in which the busiest worker does all its work.
 	working float64
+	law     coreLaw
 }
 
 // Estimate returns the time of a step with so many workers and servers.
 func Estimate(j Job, m Machines, workers, servers int) Step {
-	l := LoadOf(j, workers, servers)
-	cores, serverCores := m.Usable()
-	slow := m.slowdown()
-	step := Step{WorkerCPU: slow * l.Worker.At(fitted), ServerCPU: slow * l.Server.At(fitted), Relayed: j.Relayed}
+	return estimate(stepLaw, j, m, workers, servers)
+}
 
-	// Most of a worker's work can use more cores than it has lanes.
+// RelaysGain reports whether relays shorten the step on typical machines. They trade time on the links for more calls, so
+// the processors have a fixed speed here. A new fit of the gain of cores thus never changes how a cluster runs.
+func RelaysGain(j Job, workers, servers int) bool {
+	fixed := coreLaw{most: 11.2}
+	direct, relayed := j, j
+	direct.Relayed, relayed.Relayed = false, true
+	return !j.Apart && estimate(fixed, relayed, Typical(), workers, servers).Seconds < estimate(fixed, direct, Typical(), workers, servers).Seconds
+}
+
+func estimate(law coreLaw, j Job, m Machines, workers, servers int) Step {
+	law = law.atDepth(j.Depth)
+	l := LoadOf(j, workers, servers)
+	slow := m.slowdown()
+	step := Step{WorkerCPU: slow * l.Worker.At(fitted), ServerCPU: slow * l.Server.At(fitted), Relayed: j.Relayed, law: law}
+	step.WorkerGain, step.ServerGain = law.gain(m.Cores), law.gain(m.serverCores())
+
 	talking := slow * Work{Call: l.Worker.Call, Byte: l.Worker.Byte}.At(fitted)
-	byLane := slow * Work{Value: serialShare * l.Worker.Value}.At(fitted)
-	step.Compute = (step.WorkerCPU-talking-byLane)/cores + byLane/min(cores, l.lanes)
-	step.working = step.Compute + talking/cores
-	serving := step.ServerCPU / serverCores
+	products := slow * Work{Weight: l.Worker.Weight}.At(fitted)
+	step.Compute = law.compute(products, step.WorkerCPU-talking-products, m.Cores, l.lanes)
+	step.working = step.Compute + talking/step.WorkerGain
+	serving := step.ServerCPU / step.ServerGain
 
 	step.Seconds, step.Bound = step.working, "the workers' processors"
 	if workers > j.Lanes {

@@ -36,19 +36,4 @@ func (w Work) At(p Work) float64 {
 // Prices are the seconds that a core takes, before the Slowdown.
 func (Machines) Prices() Work { return fitted }
 
-// coreShare is how much of a machine's cores is of use when all work together.
-const coreShare = 0.7
-
-// Usable is how many of a worker's and of a server's cores are of use together.
-func (m Machines) Usable() (worker, server float64) {
-	servers := m.ServerCores
-	if servers == 0 {
-		servers = m.Cores
-	}
-	return max(1, coreShare*float64(m.Cores)), max(1, coreShare*float64(servers))
-}
-
 func (m Machines) slowdown() float64 { return max(1, m.Slowdown) }
-
-// CoresToKeepUp is how many cores a server needs so that its processor takes no longer than that of a worker.
-func (s Step) CoresToKeepUp() float64 { return s.ServerCPU / s.working / coreShare }

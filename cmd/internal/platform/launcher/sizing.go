@@ -45,7 +45,11 @@ func (f *planner) sized(j *job.Job) (manifest.Options, error) {
 	if err != nil {
 		return o, err
 	}
-	workerCPU := max(cpu, cpuForRecords(j, f.TrainRows))
+	forRecords, err := cpuForRecords(j, f.TrainRows)
+	if err != nil {
+		return o, err
+	}
+	workerCPU := max(cpu, forRecords)
 	o.WorkerCPU = cmp.Or(o.WorkerCPU, workerCPU)
 	keepsUp, err := cpuToKeepUp(j, f.TrainRows, o.WorkerCPU)
 	if err != nil {
@@ -82,21 +86,45 @@ func cpuForModel(j *job.Job, memory int64) (int, error) {
 	return int(min(largeCPU, max(smallCPU*(memory/gib), weights/1000, smallCPU))), err
 }
 
-// cpuForRecords is the least request of a worker that trains on so many records. The larger ones fill a machine of 4, 8 or 16
-// cores, but for one core that the node keeps for itself.
-func cpuForRecords(j *job.Job, records int64) int {
+// workerSizes are the cores of a worker above so many records. They fill a machine of 4, 8 or 16 cores, but for one core that
+// the node keeps for itself.
+var workerSizes = []struct {
+	records int64
+	cores   int
+}{{25_000_000, 3}, {50_000_000, 7}, {100_000_000, 15}}
+
+// sizeGain is how many times as fast a worker must compute on the next size of machine for that to be of use.
+const sizeGain = 1.25
+
+// cpuForRecords is the least request of a worker that trains on so many records, with no more cores than are of use.
+func cpuForRecords(j *job.Job, records int64) (cpu int, err error) {
 	if made := j.Spec.Data.Synthetic; made != nil {
 		records = made.TrainRows
 	}
-	switch {
-	case records > 100_000_000:
-		return 15_000
-	case records > 50_000_000:
-		return 7000
-	case records > 25_000_000:
-		return 3000
+	before := math.Inf(1)
+	for _, size := range workerSizes {
+		if records <= size.records {
+			break
+		}
+		step, err := usualStep(j, records, size.cores)
+		if err != nil {
+			return 0, err
+		}
+		if step.Compute*sizeGain > before {
+			break
+		}
+		cpu, before = 1000*size.cores, step.Compute
 	}
-	return 0
+	return cpu, nil
+}
+
+// usualStep estimates a step on a default cluster, so that no request depends on the number of pods.
+func usualStep(j *job.Job, records int64, cores int) (job.StepCost, error) {
+	if records > 0 {
+		j = j.ForRows(records)
+	}
+	usual := (&job.Job{}).WithDefaults().Spec.Cluster
+	return j.CostOn(job.Machines{Cores: cores}, usual.Workers, usual.PS, usual.Shards)
 }
 
 // cpuToKeepUp is the request with which the servers of a default cluster keep its workers busy, by the estimate of a step. It is
@@ -106,12 +134,11 @@ func cpuToKeepUp(j *job.Job, records int64, workerCPU int) (int, error) {
 	if cores < 2 {
 		return 0, nil
 	}
-	if records > 0 {
-		j = j.ForRows(records)
+	step, err := usualStep(j, records, cores)
+	if err != nil {
+		return 0, err
 	}
-	usual := (&job.Job{}).WithDefaults().Spec.Cluster
-	step, err := j.CostOn(job.Machines{Cores: cores}, usual.Workers, usual.PS, usual.Shards)
-	return 1000 * min(cores, int(math.Ceil(step.CoresToKeepUp()))), err
+	return 1000 * min(cores, int(step.CoresToKeepUp())), nil
 }
 
 // WithCores returns the size with the cores of a worker and of a server whose pods request so many thousandths of a
@@ -125,7 +152,11 @@ func WithCores(j *job.Job, size job.Size, workerCPU, serverCPU int) (job.Size, e
 	if err != nil {
 		return size, err
 	}
-	workerCPU = cmp.Or(workerCPU, max(cpu, cpuForRecords(j, size.Records)))
+	forRecords, err := cpuForRecords(j, size.Records)
+	if err != nil {
+		return size, err
+	}
+	workerCPU = cmp.Or(workerCPU, max(cpu, forRecords))
 	keepsUp, err := cpuToKeepUp(j, size.Records, workerCPU)
 	size.Cores = max(1, workerCPU/1000)
 	size.ServerCores = max(1, cmp.Or(serverCPU, max(cpu, keepsUp))/1000)

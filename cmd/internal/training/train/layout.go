@@ -37,11 +37,12 @@ func OnStandingCluster(j *job.Job, given job.Given) *job.Job {
 	return &open
 }
 
-// processorsOfOne is up to how many processors one worker and one shard keep busy by themselves.
+// processorsOfOne is up to how many processors a local job has one worker and one shard. They keep only a few of those
+// busy, but more workers or shards add more work than they take over.
 const processorsOfOne = 32
 
 // OneWorker gives a job that says nothing of its workers a single one except on a very large
-// machine, and reports whether it did. It uses them all, and what several workers pull, read
+// machine, and reports whether it did. It has threads for all processors, and what several workers pull, read
 // and add up each for itself is done once: DeepFM on Frappe is a third faster. The model is the same.
 func OneWorker(j *job.Job, given job.Given, processors int) bool {
 	if given["spec.cluster.workers"] || processors > processorsOfOne || j.Spec.Cluster.Workers == 1 {

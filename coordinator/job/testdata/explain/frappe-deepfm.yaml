@@ -110,11 +110,11 @@ spec:
 # parameters: 364,001 of the network, and 11 per row of the table
 # memory of one server, predicted: 149 MiB for every 1,000,000 rows of 156 bytes, 6 MiB for the network, 168 MiB for the process; give it 322 MiB
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 2 lanes
-# speed, estimated for workers on machines of 16 cores, servers of 16 cores and 10 Gbit/s: at most 175,000 records a second, bound by the time from pull to update
+# speed, estimated for workers on machines of 16 cores, servers of 16 cores and 10 Gbit/s: at most 102,000 records a second, bound by the servers' processors
 # CPU time of a step, estimated: 81.4 ms on the busiest worker, 41.1 ms on the busiest server
-# what to add: twice a worker's cores (1.2 times as fast), or twice the servers (1.2 times as fast)
-# workers of use with these machines: 2, at 65 % efficiency; twice as many would gain less than 25 %
-# time of all steps with so many, estimated: 1m57s
-# time of the job on its own cluster, estimated: 1m59s (first pass 1s, steps 1m57s, validations and tests 2s, checkpoints not counted without --rows)
+# what to add: twice the servers (1.1 times as fast)
+# workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
+# time of all steps with so many, estimated: 4m5s
+# time of the job on its own cluster, estimated: 3m26s (first pass 1s, steps 3m21s, validations and tests 5s, checkpoints not counted without --rows)
 # disks and the least number of servers: --rows N shows them for tables of N rows
 # digest: d4b16d0a119ef387ee20f49c34fe54baad8f8a8fb9d79eeca61f48dbae28f462
