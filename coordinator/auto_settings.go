@@ -52,10 +52,11 @@ func (l *leader) settled(r *run, train *proto.SplitInfo, data *proto.DataReport,
 	}
 	var ids int64
 	var empty []string
-	values, rare := map[string]int64{}, map[string][]int64{}
+	values, rare, occurrences := map[string]int64{}, map[string][]int64{}, map[string][]int64{}
 	for _, f := range data.GetFields() {
 		ids, values[f.GetName()] = ids+int64(f.GetValues()), int64(f.GetValues())
 		rare[f.GetName()] = f.GetRare()
+		occurrences[f.GetName()] = f.GetOccurrences()
 		if f.GetMissing() == 1 {
 			empty = append(empty, f.GetName())
 		}
@@ -72,7 +73,7 @@ func (l *leader) settled(r *run, train *proto.SplitInfo, data *proto.DataReport,
 		}
 	}
 	full = full.Resolve(job.Facts{Records: rows, Valid: valid, Merged: int64(train.GetMerged()), Positives: train.GetPositives(), Parts: len(data.GetParts()), Values: values, Rare: rare,
-		Empty: empty, Resampled: monitor.Resampled(full, data.GetSplits())})
+		Occurrences: occurrences, Empty: empty, Resampled: monitor.Resampled(full, data.GetSplits())})
 	if err := full.Validate(); err != nil {
 		return nil, nil, fmt.Errorf("with what follows from %d training rows: %w", rows, err)
 	}

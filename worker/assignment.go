@@ -267,8 +267,10 @@ func describe(d *dataset.Set, of *job.Job) *proto.DataReport {
 	for _, f := range d.Fits() {
 		r.Fits = append(r.Fits, &proto.FieldFit{Field: f.Field, Edges: f.Edges, Mean: f.Mean, Deviation: f.Deviation, Shares: f.Shares, Identity: f.Identity})
 	}
+	occurrences := d.Occurrences(of)
 	for _, f := range d.FieldValues() {
 		status := &proto.FieldStatus{Name: f.Field, Values: uint64(f.Distinct), Compared: f.Unknown != nil, Missing: f.Missing, Several: f.Several, Forms: f.Forms, Rare: f.Rare}
+		status.Occurrences = occurrences[f.Field]
 		if status.Compared {
 			status.Unknown = *f.Unknown
 		}

@@ -111,6 +111,7 @@ func tableSizeOf(j *job.Job, data *dataset.Set) (*tableSize, error) {
 		facts.Values[f.Field] = f.Distinct
 		facts.Rare[f.Field] = f.Rare
 	}
+	facts.Occurrences = data.Occurrences(j)
 	size, err := j.SizeOf(facts)
 	return &tableSize{size.Records, size.IDs, size.Waiting}, err
 }

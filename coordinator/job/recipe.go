@@ -151,7 +151,7 @@ var regularizationRules = []defaultRule{
 	}},
 	{autoState, cases{
 		{"The job has `spec.search` or hashing.", "`f32`"},
-		{"More than a million ids reach `min_count`, and the optimizer is LAMB or Adam.", "`int8`"},
+		{"More than a million ids reach `min_count` by the end of the final stage, and the optimizer is LAMB or Adam.", "`int8`"},
 		{"The job is a warm start whose earlier model has `int8`, or has so many rows.", "`int8`"},
 	}, "A row then takes half the memory and a little more time, and the quality suite shows no loss.", func(r resolver) any { return only(r.manyRows(), embedding.Int8) }},
 	{rowOptimizer + ".coupled", cases{{"The optimizer is LAMB.", "`true`"}}, "As an L2 penalty, weight decay shrinks rare values more than frequent ones.",
@@ -363,13 +363,29 @@ func (r resolver) ids() (names []string) {
 	return names
 }
 
-// manyRows reports whether the rows are worth storing in 8 bits, and can be. Ids that stay below min_count get none.
+// rowsOf returns how many values of a field have a row when training ends. Those that stay below min_count get none.
+func (r resolver) rowsOf(name string) int64 {
+	minCount := r.Embedding.MinCount
+	if i := slices.IndexFunc(r.Data.Fields, func(f Field) bool { return f.Name == name }); i >= 0 {
+		f := &r.Data.Fields[i]
+		if f.Statistic != "" || f.Share != "" || f.Unused { // these have no rows of their own
+			return 0
+		}
+		minCount = cmp.Or(f.MinCount, minCount)
+	}
+	var counted tally
+	if copy(counted[:], r.Occurrences[name]) > 0 {
+		return counted.all() - counted.below(minCount)
+	}
+	copy(counted[:], r.Rare[name])
+	return r.Values[name] - counted.waiting(r.Values[name], minCount)
+}
+
+// manyRows reports whether the rows are worth storing in 8 bits, and can be.
 func (r resolver) manyRows() bool {
 	var rows int64
-	for field, ids := range r.Values {
-		var counted tally
-		copy(counted[:], r.Rare[field])
-		rows += ids - counted.waiting(ids, r.Embedding.MinCount)
+	for name := range r.Values {
+		rows += r.rowsOf(name)
 	}
 	o := &r.Train.Optimizer
 	return rows > packedRows && r.tunes(o) && o.Version >= 2 && !r.is(kindSearch) && r.Embedding.Method == embedding.Rows

@@ -99,6 +99,40 @@ func TestOnlyIDsWithARowCountForTheirPrecision(t *testing.T) {
 	}
 }
 
+func TestThePrecisionFollowsTheRowsAtTheEndOfTraining(t *testing.T) {
+	// The small sample of the training split suggests 900,000 rows for each field.
+	rare := []int64{7_100_000, 0, 0, 0, 900_000}
+	for _, c := range []struct {
+		fields string
+		rows   int64
+		want   string
+	}{
+		{"{name: user}", 1_000_000, ""},
+		{"{name: user}", 1_000_001, "int8"},
+		{"{name: user}, {name: item}", 600_000, "int8"},
+		{"{name: user}, {name: item, share: user}", 600_000, ""},
+		{"{name: user}, {name: item, statistic: target}", 600_000, ""},
+		{"{name: user}, {name: item, min_count: 9}", 600_000, ""},
+		{"{name: user, min_count: 1}", 600_000, "int8"},
+	} {
+		j := mustParse(t, "f", bare, newest, "spec.embedding.min_count=5", "spec.data.fields=["+c.fields+"]")
+		facts := Facts{Records: 10_000_000, Positives: 0.3, Values: map[string]int64{}, Rare: map[string][]int64{}, Occurrences: map[string][]int64{}}
+		for _, f := range j.Spec.Data.Fields {
+			facts.Values[f.Name] = 8_000_000
+			facts.Rare[f.Name] = rare
+			facts.Occurrences[f.Name] = []int64{7_500_000, 0, 0, 0, c.rows}
+		}
+		begun := j.Resolve(facts)
+		if got := begun.Spec.Train.StatePrecision; got != c.want {
+			t.Errorf("%s with %d frequent values each get the precision %q, want %q", c.fields, c.rows, got, c.want)
+		}
+		facts.Occurrences = nil
+		if got := begun.Resolve(facts).Spec.Train.StatePrecision; got != c.want {
+			t.Errorf("%s: a job that has begun changes its precision to %q", c.fields, got)
+		}
+	}
+}
+
 func TestOnlyManySilentValuesRaiseTheMinCount(t *testing.T) {
 	for _, c := range []struct {
 		occurrences  int64

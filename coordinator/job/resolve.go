@@ -29,6 +29,9 @@ type Facts struct {
 	// Rare has, by field, about how many values occur exactly once, twice and so on, up to RareCounts times, and then 5 to 8
 	// times, 9 to 16 times and so on: see CountClass. It is empty for a field whose occurrences were not counted.
 	Rare map[string][]int64
+	// Occurrences is like Rare, but for all records that the job trains on, including those of its final stage. Its sample is
+	// large enough to count the values that get a row, but too coarse for a field with few values.
+	Occurrences map[string][]int64
 	// Empty names the fields that no training record has a value of.
 	Empty []string
 }

@@ -214,6 +214,8 @@ type report struct {
 	Vectors    []job.FoundVectors
 	Fits       []job.Fit
 	Notices    []Notice
+	// Occurrences are by the names of the fields.
+	Occurrences map[string]occurrences
 	// Samples has the text of each split's recordSample.
 	Samples [len(schema.SplitNames)]string
 	// Fields is JSON, since gob takes a pointer to 0 for none.

@@ -16,6 +16,7 @@ func (w *words) countOccurrences(b *block.Block, at int) {
 			lo, hi := b.Span(r, at)
 			for _, k := range b.Keys[lo:hi] {
 				w.occurrences.add(k, 1)
+				w.counted[0].add(k, 1)
 			}
 		}
 		return
@@ -23,6 +24,7 @@ func (w *words) countOccurrences(b *block.Block, at int) {
 	different := b.Different(at)
 	for i, times := range timesOf(b, at) {
 		w.occurrences.add(different[i], times)
+		w.counted[0].add(different[i], times)
 	}
 }
 
@@ -35,12 +37,12 @@ func timesOf(b *block.Block, at int) []int64 {
 	return times
 }
 
-// rare estimates FieldValues.Rare.
-func (w *words) rare() []int64 {
+// classes estimates how many values there are of each job.CountClass.
+func (c *keyCounts) classes() []int64 {
 	values := make([]int64, job.CountClasses)
-	for _, times := range w.occurrences.times {
+	for _, times := range c.times {
 		if times > 0 {
-			values[job.CountClass(times)] += 1 << w.occurrences.level
+			values[job.CountClass(times)] += 1 << c.level
 		}
 	}
 	return values

@@ -67,6 +67,8 @@ type words struct {
 	known keySample
 	// occurrences counts those of a smaller sample.
 	occurrences keyCounts
+	// counted also has the values of the other splits.
+	counted splitCounts
 }
 
 // newVocabulary returns an empty one for the fields of a model, of which the schema has those that read a column.
@@ -82,7 +84,7 @@ func newVocabulary(s *schema.Schema, crosses *derive.Plan, model []job.Field) *v
 	for i := range v.fields {
 		f := &fields[i]
 		if shared[f.Hash] == nil {
-			shared[f.Hash] = &words{occurrences: keyCounts{limit: rareSample, times: map[shard.Key]int64{}}}
+			shared[f.Hash] = &words{counted: newSplitCounts(), occurrences: keyCounts{limit: rareSample, times: map[shard.Key]int64{}}}
 		}
 		v.fields[i] = fieldVocabulary{Field: f, crossed: i >= len(s.Fields), words: shared[f.Hash], summary: summaries[f.Name], of: map[string]int64{}, lack: map[string]int64{}}
 	}
@@ -188,7 +190,9 @@ func (f *fieldVocabulary) compare(split string, b *block.Block, at int) {
 	defer f.words.mu.Unlock()
 	var of, lack int64
 	met := f.met[split]
+	counted := &f.words.counted[slices.Index(schema.SplitNames[:], split)]
 	count := func(k shard.Key, times int64) {
+		counted.add(k, times)
 		if met != nil {
 			met.add(k, times)
 			met.all += times
@@ -295,7 +299,7 @@ func (s *Set) readValues() []FieldValues {
 			all[i].Missing = new(float64(f.missing) / float64(f.records))
 		}
 		all[i].Distinct, _ = f.words.known.distinct()
-		all[i].Rare = f.words.rare()
+		all[i].Rare = f.words.occurrences.classes()
 		if at := slices.IndexFunc(unknown, func(u UnknownValues) bool { return u.Field == f.Name }); at >= 0 {
 			all[i].Unknown = &unknown[at].Share
 		}

@@ -37,9 +37,12 @@ type keyCounts struct {
 }
 
 func (c *keyCounts) add(k shard.Key, times int64) {
-	if !covered(k, c.level) {
-		return
+	if covered(k, c.level) { // most keys are not, and cost no call
+		c.count(k, times)
 	}
+}
+
+func (c *keyCounts) count(k shard.Key, times int64) {
 	for c.times[k] += times; len(c.times) > c.limit; {
 		c.raise(c.level + 1)
 	}
@@ -78,6 +81,7 @@ type valueFacts struct {
 	Summary          *summary
 	Samples          [len(schema.SplitNames)]sampleFacts
 	Occurrences      sampleFacts
+	Counted          [len(schema.SplitNames)]sampleFacts
 }
 
 // sampleFacts are a keySample or keyCounts.
@@ -98,6 +102,9 @@ func (v *vocabulary) facts() []valueFacts {
 		if !told[f.words] {
 			told[f.words], all[i].Samples[0] = true, sampleFacts{Level: f.words.known.level, Keys: slices.Collect(f.words.known.all())}
 			all[i].Occurrences = f.words.occurrences.facts()
+			for split := range f.words.counted {
+				all[i].Counted[split] = f.words.counted[split].facts()
+			}
 		}
 		for split, name := range schema.SplitNames[1:] {
 			all[i].Samples[1+split] = f.met[name].facts()
@@ -118,6 +125,9 @@ func (v *vocabulary) merge(all []valueFacts) {
 		f.words.known.raise(facts.Samples[0].Level)
 		f.words.known.addAll(facts.Samples[0].Keys)
 		f.words.occurrences.merge(facts.Occurrences)
+		for split, counted := range facts.Counted {
+			f.words.counted[split].merge(counted)
+		}
 		for split, name := range schema.SplitNames[1:] {
 			f.met[name].merge(facts.Samples[1+split])
 		}

@@ -84,12 +84,13 @@ func short(x float64) string {
 
 // Counts describes the training split, from which the defaults of a job follow.
 type Counts struct {
-	Rows      int64              `json:"rows"`
-	Merged    int64              `json:"merged,omitempty"`
-	Positives float64            `json:"positives"`
-	Parts     int                `json:"parts"`
-	Values    map[string]int64   `json:"values,omitempty"`
-	Rare      map[string][]int64 `json:"rare,omitempty"`
+	Rows        int64              `json:"rows"`
+	Merged      int64              `json:"merged,omitempty"`
+	Positives   float64            `json:"positives"`
+	Parts       int                `json:"parts"`
+	Values      map[string]int64   `json:"values,omitempty"`
+	Rare        map[string][]int64 `json:"rare,omitempty"`
+	Occurrences map[string][]int64 `json:"occurrences,omitempty"`
 }
 
 // resolve returns the changed job with the values that a coordinator would give it.
@@ -98,7 +99,8 @@ func (s *State) resolve(sets []string) (*job.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	return j.Resolve(job.Facts{Records: s.Counts.Rows, Merged: s.Counts.Merged, Positives: s.Counts.Positives, Parts: s.Counts.Parts, Values: s.Counts.Values, Rare: s.Counts.Rare}), nil
+	return j.Resolve(job.Facts{Records: s.Counts.Rows, Merged: s.Counts.Merged, Positives: s.Counts.Positives, Parts: s.Counts.Parts, Values: s.Counts.Values, Rare: s.Counts.Rare,
+		Occurrences: s.Counts.Occurrences}), nil
 }
 
 // write returns the sets that make a recipe's job. It deletes the changes from the recipe that are pinned, have no

@@ -334,9 +334,11 @@ func (t *Tuner) count(s *proto.JobStatus) error {
 			continue
 		}
 		now := Counts{Rows: int64(split.GetRows()), Merged: int64(split.GetMerged()), Positives: split.GetPositives(), Parts: len(s.GetParts()), Values: map[string]int64{}, Rare: map[string][]int64{}}
+		now.Occurrences = map[string][]int64{}
 		for _, f := range s.GetFields() {
 			now.Values[f.GetName()] = int64(f.GetValues())
 			now.Rare[f.GetName()] = f.GetRare()
+			now.Occurrences[f.GetName()] = f.GetOccurrences()
 		}
 		if len(t.Trials) > 0 && now.Rows != t.Counts.Rows {
 			return dataChanged(fmt.Sprintf("the training data have changed from %s to %s records", show.Grouped(t.Counts.Rows), show.Grouped(now.Rows)))
