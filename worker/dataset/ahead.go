@@ -92,6 +92,7 @@ const passingReads, passingMax = 2, 16
 
 // inOrder returns how a Read of so many rows gets the block of unit i. In a shared set, consecutive units are decoded one after
 // the other whoever asks for them, so that one reader of the file serves all, and a reader that goes on finds the next one ready.
+// Units of local text need no such reader, and are decoded side by side.
 func (p *Split) inOrder(rows int64) func(ctx context.Context, i int) (*block.Block, error) {
 	return func(ctx context.Context, i int) (*block.Block, error) {
 		if p.set.shared() {
@@ -133,7 +134,9 @@ func (p *Split) pass(i int, rows int64) <-chan struct{} {
 		u, after, done := p.units[next], before, make(chan struct{})
 		p.set.prefetching.Go(func() {
 			defer close(done)
-			<-after
+			if !p.set.anyOrder {
+				<-after
+			}
 			p.set.cache.get(p.set.background, u) // whoever needs it meets the error again
 		})
 		p.passing, before = append(p.passing, passing{next, done}), done

@@ -187,6 +187,8 @@ type unit struct {
 	// disk is where the block is when memory has no room for it; whoever loads the entry
 	// has it alone.
 	disk spilled
+	// passed is where the first pass has left the block on disk. It never changes.
+	passed spilled
 	// decoded says that the entry has been loaded before, and is guarded as disk is.
 	decoded bool
 }

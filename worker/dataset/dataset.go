@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -28,21 +27,23 @@ import (
 // Set is the data of one job: up to three splits over one schema and one
 // cache. It is safe for concurrent use.
 type Set struct {
-	files        *place.Files
-	schema       *schema.Schema
-	fields       []job.Field // of the model, as the job has them
-	numbers      numbers
-	fits         []job.Fit
-	derived      *derive.Plan // nil if batches are delivered as they were read
-	format       string
-	windowRows   int64
-	runRows      int64
-	fixed        fixedValues
-	inTime       bool // see Part
-	splits       map[string]*Split
-	cache        *cache
-	spill        *spill
-	encoders     sync.Pool
+	files      *place.Files
+	schema     *schema.Schema
+	fields     []job.Field // of the model, as the job has them
+	numbers    numbers
+	fits       []job.Fit
+	derived    *derive.Plan // nil if batches are delivered as they were read
+	format     string
+	windowRows int64
+	runRows    int64
+	fixed      fixedValues
+	inTime     bool // see Part
+	splits     map[string]*Split
+	cache      *cache
+	spill      *spill
+	encoders   sync.Pool
+	// alsoEncoders serve as encode.Encoder.Also. They never get the memory for columns that the others have.
+	alsoEncoders sync.Pool
 	teacher      *synthetic.Teacher // of synthetic data, else nil
 	digest       string
 	badRecords   int64
@@ -80,6 +81,8 @@ type Set struct {
 	parked     *source.Parked
 	told       *report
 	toldFields []FieldValues
+	// anyOrder says that a unit costs the same whichever was decoded before it, as in local text files.
+	anyOrder bool
 	// decoders has an element for every unit that is being decoded for a lane.
 	decoders chan struct{}
 
@@ -200,15 +203,16 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	s.cache = newCache(d.CacheBytes, s.read)
 	s.spill = &spill{files: s.files, log: log}
 	s.encoders.New = func() any { return encode.New(sc) }
+	s.alsoEncoders.New = s.encoders.New
 	s.background, s.stop = context.WithCancel(context.Background())
-	s.decoders = make(chan struct{}, 2*runtime.GOMAXPROCS(0)) // some wait for a store
+	s.decoders = make(chan struct{}, 2*decoders()) // some wait for a store
 	return s, nil
 }
 
 // blank returns a set of the same files that knows nothing of them yet. It reads no rows, and needs no Close.
 func (s *Set) blank() *Set {
 	return &Set{files: s.files, schema: s.schema, fields: s.fields, format: s.format, inTime: s.inTime, teacher: s.teacher, splits: map[string]*Split{},
-		encoders: sync.Pool{New: s.encoders.New}, chooses: s.chooses, log: s.log}
+		encoders: sync.Pool{New: s.encoders.New}, alsoEncoders: sync.Pool{New: s.encoders.New}, chooses: s.chooses, log: s.log}
 }
 
 // shared reports whether the set was opened by an index, and so reads only what it is asked for.
@@ -301,16 +305,16 @@ func (s *Set) load(ctx context.Context, u *unit, found func(*encode.Encoder, []f
 	defer func() { e.Also = nil }()
 	for _, split := range schema.SplitNames[1:] {
 		if s.holds && s.schema.HeldOut(split) && s.heldBytes.Load() < s.cache.capacity/4 {
-			other := s.encoders.Get().(*encode.Encoder)
-			defer s.encoders.Put(other)
+			other := s.alsoEncoders.Get().(*encode.Encoder)
+			defer s.alsoEncoders.Put(other)
 			other.Begin(split, u.number, u.Records)
 			held, e.Also = append(held, split), append(e.Also, other)
 		}
 	}
 	var sibling *encode.Encoder
 	if u.sibling != nil && s.cache.wants(u.sibling) {
-		sibling = s.encoders.Get().(*encode.Encoder)
-		defer s.encoders.Put(sibling)
+		sibling = s.alsoEncoders.Get().(*encode.Encoder)
+		defer s.alsoEncoders.Put(sibling)
 		sibling.Begin(u.sibling.split, u.number, u.Records)
 		e.Also = append(e.Also, sibling)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // RawSample reads up to so many runs of rows, spread over the split. The batches have no crosses, and their numbers are neither
@@ -17,15 +18,11 @@ import (
 func (p *Split) RawSample(ctx context.Context, runs, rows int64) (sample []*Batch, err error) {
 	pieces := (p.Rows() + rows - 1) / rows
 	runs = min(runs, pieces)
-	for i := range runs {
-		lo := i * pieces / runs * rows // as in the gate's other sample, so that both decode the same units
+	return parallel.Map(int(runs), decoders(), func(i int) (*Batch, error) {
+		lo := int64(i) * pieces / runs * rows // as in the gate's other sample, so that both decode the same units
 		b := new(Batch)
-		if err := p.readRaw(ctx, b, lo, min(lo+rows, p.Rows())); err != nil {
-			return nil, err
-		}
-		sample = append(sample, b)
-	}
-	return sample, nil
+		return b, p.readRawBy(ctx, p.alone, b, lo, min(lo+rows, p.Rows()))
+	})
 }
 
 // hashRawNumbers fills in RawNumbers, which tell records apart whose times have all drifted beyond the last edge.

@@ -124,6 +124,17 @@ func TestASoleWorkerKeepsOnDiskWhatItsMemoryCannotHold(t *testing.T) {
 	}
 }
 
+func TestASingleEpochReadsWhatTheFirstPassHasLeftOnDisk(t *testing.T) {
+	s, d := openedAlone(t, 150_000)
+	j := orderJob(job.ShuffleByLane, 1000, 2)
+	j.Spec.Train.Epochs = 1
+	want := readLane(t, open(t, d), j, 0, 1)
+	write(t, d.Root, "train.csv", "") // so that nothing can be decoded again
+	if got := readLane(t, s, j, 0, 1); !slices.Equal(got, want) {
+		t.Error("the records are not those of the file")
+	}
+}
+
 func TestASoleWorkerDecodesItsRecordsOnce(t *testing.T) {
 	s, _ := openedAlone(t, 0)
 	if err := s.splits["train"].Read(t.Context(), new(Batch), 0, 20_000); err != nil || s.cache.misses.Load() > 0 {

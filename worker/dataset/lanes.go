@@ -199,10 +199,11 @@ func (o *Order) load(at windowAt, lane int, before *laneWindow) *laneWindow {
 				}
 			}
 		}
-		// A stream is decoded in its order, so that its reader goes on where it stopped.
+		// Where that saves time, a stream is decoded in its order, so that its reader goes on where it stopped.
 		g, ctx := errgroup.WithContext(s.background)
 		for lo, hi := 0, 0; lo < len(w.Slices); lo = hi {
-			for hi < len(w.Slices) && w.Slices[hi].Stream == w.Slices[lo].Stream {
+			hi = lo + 1
+			for !s.anyOrder && hi < len(w.Slices) && w.Slices[hi].Stream == w.Slices[lo].Stream {
 				hi++
 			}
 			from, to := lo, hi
@@ -235,5 +236,10 @@ func (s *Set) fetch(ctx context.Context, u *unit, again bool) (*block.Block, err
 		return s.cache.get(ctx, u)
 	}
 	s.cache.misses.Add(1)
+	if u.passed.size > 0 {
+		if b := s.spill.read(u.passed); b != nil {
+			return b, nil
+		}
+	}
 	return s.decode(ctx, u)
 }

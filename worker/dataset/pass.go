@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/zeebo/xxh3"
 
@@ -242,13 +243,15 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 	}
 	s.schema.Identity.By, s.weighing = x.By, x.Report.Weighing
 	s.parked.Clear()
+	s.anyOrder = job.FormatNamed(p.data.Format).Text && !slices.ContainsFunc(p.files, passFile.remote)
+	if s.anyOrder { // no decoder waits for a store
+		s.decoders = make(chan struct{}, decoders())
+	}
 	for i, h := range x.Habits {
 		p.files[i].Follow(h)
 	}
 	for split, units := range p.units(x.Units) {
-		for _, u := range units {
-			p.decoded.give(u, s.cache)
-		}
+		p.decoded.give(units, s.cache)
 		if len(units) > 0 {
 			s.addSplit(schema.SplitNames[split], units)
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // decodedBlocks are those of a sole worker's first pass, which training need not decode again. The zero value keeps none.
@@ -51,15 +52,18 @@ func (d *decodedBlocks) hold(b *block.Block, sum xxh3.Uint128) bool {
 	return true
 }
 
-// give hands a unit its block, if that was kept.
-func (d *decodedBlocks) give(u *unit, to *cache) {
-	u.disk = d.onDisk[u.sum]
-	b := d.inMemory[u.sum]
-	if b == nil {
-		return
+// give hands the units those of their blocks that were kept.
+func (d *decodedBlocks) give(units []*unit, to *cache) {
+	places, _ := parallel.Map(len(units), decoders(), func(i int) (spilled, error) { // never fails
+		if b := d.inMemory[units[i].sum]; b != nil && len(d.onDisk) > 0 { // the cache cannot hold all, and may drop this one too
+			return d.spill.keep(b), nil
+		}
+		return d.onDisk[units[i].sum], nil
+	})
+	for i, u := range units {
+		u.disk, u.passed = places[i], places[i]
+		if b := d.inMemory[u.sum]; b != nil {
+			to.offer(u, b)
+		}
 	}
-	if len(d.onDisk) > 0 { // the cache cannot hold all, and may drop this one too
-		u.disk = d.spill.keep(b)
-	}
-	to.offer(u, b)
 }

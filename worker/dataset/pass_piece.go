@@ -170,8 +170,12 @@ func (d *runDecoder) run(ctx context.Context, r run) error {
 	}
 	encoders := make([]*encode.Encoder, len(splits))
 	for i := range encoders {
-		encoders[i] = s.encoders.Get().(*encode.Encoder)
-		defer s.encoders.Put(encoders[i])
+		pool := &s.encoders
+		if i > 0 {
+			pool = &s.alsoEncoders
+		}
+		encoders[i] = pool.Get().(*encode.Encoder)
+		defer pool.Put(encoders[i])
 	}
 	e := encoders[0]
 	e.Also = encoders[1:]

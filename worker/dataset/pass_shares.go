@@ -1,12 +1,16 @@
 package dataset
 
-import "runtime"
+import (
+	"runtime"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+)
 
 // The units of a piece are divided into shares, each of which one thread decodes in order.
 
 const (
 	// decodersMax bounds the threads that decode at a time, because each holds several times the text of a unit.
-	decodersMax = 32
+	decodersMax = 16
 	// sharesEach is how many shares a thread gets where they cost little to begin, so that the threads end together.
 	sharesEach = 4
 	// A share of a Parquet or Arrow file begins by reading dictionaries, and one of a file in a store with new requests. They
@@ -16,6 +20,12 @@ const (
 
 // decoders returns how many threads decode units side by side.
 func decoders() int { return min(runtime.GOMAXPROCS(0), decodersMax) }
+
+// DecodingBytes is about how much memory the threads of a worker take while they decode records of so many values.
+func DecodingBytes(values int) uint64 {
+	const valueBytes = 64 // its text, three times over, and its key on the way to a block
+	return uint64(decoders()) * source.BlockRows * uint64(values) * valueBytes
+}
 
 // sharesOf divides the runs of a piece for so many threads.
 func (p *Pass) sharesOf(runs []run, threads int) [][]run {

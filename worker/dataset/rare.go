@@ -1,7 +1,11 @@
 package dataset
 
 import (
+	"slices"
+	"sync"
+
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 )
 
@@ -21,20 +25,28 @@ func (w *words) countOccurrences(b *block.Block, at int) {
 		}
 		return
 	}
-	different := b.Different(at)
-	for i, times := range timesOf(b, at) {
-		w.occurrences.add(different[i], times)
-		w.counted[0].add(different[i], times)
-	}
+	eachDifferent(b, at, func(k shard.Key, times int64) {
+		w.occurrences.add(k, times)
+		w.counted[0].add(k, times)
+	})
 }
 
-// timesOf counts the occurrences of each different value of a field, in a block with an index.
-func timesOf(b *block.Block, at int) []int64 {
-	times := make([]int64, len(b.Different(at)))
+var timesRooms = sync.Pool{New: func() any { return new([]int32) }}
+
+// eachDifferent calls f with each different value of a field and its occurrences, in a block with an index.
+func eachDifferent(b *block.Block, at int, f func(k shard.Key, times int64)) {
+	room := timesRooms.Get().(*[]int32)
+	defer timesRooms.Put(room)
+	different := b.Different(at)
+	times := slices.Grow((*room)[:0], len(different))[:len(different)]
+	*room = times
+	clear(times)
 	for i := at; i < len(b.Index); i += b.Fields {
 		times[b.Index[i]]++
 	}
-	return times
+	for i, k := range different {
+		f(k, int64(times[i]))
+	}
 }
 
 // classes estimates how many values there are of each job.CountClass.

@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 const (
@@ -86,18 +87,36 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 
 	out := &Sample{set: s.set, Whole: rows <= want}
 	block.Reset(&out.raw, 0, fields)
-	for i := range taken {
-		at := (2*i + 1) * len(units) / (2 * taken)
-		u := units[at]
-		// Of large data, only the records that are kept are decoded. A random holdout may depend on their places.
-		if taken < len(units) && !s.data.Holdout.Random() {
-			u = cmp.Or(u.Excerpt(0, int(math.Ceil(keep*float64(u.Records)))), u)
+	place := func(i int) int { return (2*i + 1) * len(units) / (2 * taken) }
+	// Of large data, only the records that are kept are decoded. A random holdout may depend on their places.
+	partOf := func(i int, keep float64) *source.Unit {
+		u := units[place(i)]
+		if taken == len(units) || s.data.Holdout.Random() {
+			return u
 		}
-		ofDecoded := keep * (float64(units[at].Records) / float64(u.Records))
-		b, err := s.set.load(ctx, &unit{Unit: u, split: split, number: at}, func(*encode.Encoder, []fault.Record, *cells.Records) {})
-		if err != nil {
-			return nil, err
+		return cmp.Or(u.Excerpt(0, int(math.Ceil(keep*float64(u.Records)))), u)
+	}
+	type decoded struct {
+		block   *block.Block
+		records int
+	}
+	decode := func(ctx context.Context, i int, u *source.Unit, to *decoded) (err error) {
+		to.records = u.Records
+		to.block, err = s.set.load(ctx, &unit{Unit: u, split: split, number: place(i)}, func(*encode.Encoder, []fault.Record, *cells.Records) {})
+		return err
+	}
+	firstKeep := keep
+	ahead := func(ctx context.Context, _, i int, to *decoded) error {
+		return decode(ctx, i, partOf(i, firstKeep), to)
+	}
+	err = parallel.InOrder(ctx, taken, decoders(), ahead, func(i int, d *decoded) error {
+		if u := partOf(i, keep); u.Records != d.records { // the sample has been halved meanwhile
+			if err := decode(ctx, i, u, d); err != nil {
+				return err
+			}
 		}
+		at, b := place(i), d.block
+		ofDecoded := keep * (float64(units[at].Records) / float64(d.records))
 		if out.raw.N == 0 && b.Rows > 0 { // with a holdout by time, many units have no rows
 			n := int(min(rows, want+want/16))
 			reserve(&out.raw, n, max(len(b.Keys), b.Rows*fields), b.Rows)
@@ -115,6 +134,10 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 			}
 			out.raw, out.Whole = *out.pick(half, nil, ""), false
 		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	s.set.fixed.apply((*Batch)(&out.raw))
 	return out, nil

@@ -211,10 +211,7 @@ func (f *fieldVocabulary) compare(split string, b *block.Block, at int) {
 			}
 		}
 	} else {
-		times := timesOf(b, at)
-		for i, k := range b.Different(at) {
-			count(k, times[i])
-		}
+		eachDifferent(b, at, count)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/deploy/plan"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // keyBytes is what a value takes in the decoded data.
@@ -39,8 +40,9 @@ func FitMemory(j *job.Job, memory uint64, insist bool) string {
 	}
 	if has() >= need {
 		if said == "" {
+			decoding := uint64(c.Workers) * dataset.DecodingBytes(fields)
 			said = fmt.Sprintf(Fits+" %s of memory beside the rows of the model; this machine has %s",
-				show.Bytes(int64(plan.Need(need, c.Workers, c.PS+2))), show.Bytes(int64(memory)))
+				show.Bytes(int64(plan.Need(need, c.Workers, c.PS+2)+decoding)), show.Bytes(int64(memory)))
 		}
 		return said
 	}

@@ -1,6 +1,7 @@
 package train
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 
@@ -9,7 +10,7 @@ import (
 
 // Fault R12: a small machine or container.
 func TestLittleMemoryTakesFewerWorkers(t *testing.T) {
-	t.Parallel()
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // each thread has buffers
 	for _, c := range []struct {
 		memory  uint64
 		insist  bool
@@ -17,7 +18,7 @@ func TestLittleMemoryTakesFewerWorkers(t *testing.T) {
 		said    string
 	}{
 		{0, false, 3, ""},
-		{16 << 30, false, 3, "needs up to 1.5 GiB of memory"},
+		{16 << 30, false, 3, "needs up to 1.6 GiB of memory"},
 		{1 << 30, false, 1, "1 of 3 workers are started"},
 		{1 << 30, true, 3, "again and again"},
 		{400 << 20, false, 1, "again and again"},

@@ -97,7 +97,7 @@ func (e *Encoder) unmodeled(i int, f *schema.Field, rec arrow.Record) (*Column, 
 // addTo adds a hash of each row's values. A sum does not depend on the order of the columns. The salt grows by step within a list.
 func (c *Column) addTo(hashes []uint64, salt, step uint64) {
 	if d := c.dict; d != nil && c.Weights == nil && len(d.col.Keys) <= len(hashes) {
-		mixed := d.mixed[:0]
+		mixed := slices.Grow(d.mixed[:0], len(d.col.Keys))
 		for _, key := range d.col.Keys {
 			mixed = append(mixed, mix(salt+uint64(key), uint64(math.Float32bits(1))))
 		}
@@ -139,6 +139,9 @@ type Sighting struct {
 // sight fills e.Sightings.
 func (e *Encoder) sight() {
 	e.Sightings = e.Sightings[:0]
+	if e.Surveys {
+		e.Sightings = slices.Grow(e.Sightings, len(e.identities.hashes))
+	}
 	for r := 0; r < len(e.identities.hashes) && e.Surveys; r++ {
 		outcome := e.Labels[r]
 		if len(e.Targets) > 0 {

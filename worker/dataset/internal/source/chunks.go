@@ -14,7 +14,7 @@ import (
 // marks all of them. Joined in their order, the chunks give exactly the section that a single scan would.
 
 const (
-	chunkBytes = 2 << 20
+	chunkBytes = 1 << 20
 	// chunksAtOnce bounds the threads of a scan. More would only wait for the memory.
 	chunksAtOnce = 16
 )
@@ -114,7 +114,7 @@ func (sec *Section) walk(ctx context.Context, t *textFile, w *walker, hi, marked
 		}
 		sec.End = w.pos
 		if sec.Records++; sec.Records == next {
-			sec.Marks = append(sec.Marks, Mark{Lo: w.pos, Line: w.line})
+			sec.Marks = append(doubled(sec.Marks, 1), Mark{Lo: w.pos, Line: w.line})
 			next += marked
 		}
 		if sec.Records%BlockRows == 0 && ctx.Err() != nil {

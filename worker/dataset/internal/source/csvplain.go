@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/bits"
-	"slices"
 )
 
 // plainRecords are CSV records that have no quotes and the right number of values, and wait to be split. They are split
@@ -44,14 +43,22 @@ func (p *plainRecords) split(columns []texts, d *csvDialect) {
 	p.reset()
 }
 
+// doubled is slices.Grow, but leaves less garbage: that grows a large slice by only a quarter at a time.
+func doubled[T any](s []T, more int) []T {
+	if len(s)+more <= cap(s) {
+		return s
+	}
+	return append(make([]T, 0, max(len(s)+more, 2*cap(s))), s...)
+}
+
 // cut moves the next value of every record to a column. It searches and copies eight bytes at a time, because for most
 // values a call would take longer than its work.
 func (p *plainRecords) cut(to *texts, delim byte) {
 	const ones = 0x0101010101010101
 	text, next, delims := p.text, p.next, ones*uint64(delim)
 	end, rows := len(to.data), len(to.offsets)
-	to.offsets = slices.Grow(to.offsets, len(next))[:rows+len(next)]
-	data, offsets := slices.Grow(to.data, len(text)), to.offsets[rows:][:len(next)]
+	to.offsets = doubled(to.offsets, len(next))[:rows+len(next)]
+	data, offsets := doubled(to.data, len(text)), to.offsets[rows:][:len(next)]
 	for r, at := range next {
 		for size := 8; size == 8; at, end = at+size, end+size {
 			word := binary.LittleEndian.Uint64(text[at : at+8 : at+8])

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
@@ -199,9 +198,9 @@ type cutRoom struct{ buf, text []byte }
 
 var cutRooms = sync.Pool{New: func() any { return new(cutRoom) }}
 
-// unitBytes returns a little more than the average size of a unit, for a file of so many records.
+// unitBytes returns the average size of a unit, for a file of so many records.
 func (t *textFile) unitBytes(records int64) int {
-	return int(min(t.Size, (t.Size/max(1, records)+1)*(BlockRows+BlockRows/16), unitBytesMax))
+	return int(min(t.Size, (t.Size/max(1, records)+1)*BlockRows, unitBytesMax))
 }
 
 // Cut calls each with the units of a run. To load one of text during that call reads nothing.
@@ -239,7 +238,7 @@ func (l *Lazy) Cut(ctx context.Context, r Run, each func(*Unit) error) error {
 		}
 	}
 	u, cut := &Unit{Src: l, Lo: w.pos, Line: w.line}, 0
-	room.text = slices.Grow(room.text[:0], t.unitBytes(r.Records))
+	room.text = roomForUnit(room.text, t.unitBytes(r.Records))
 	for cut < r.N {
 		from, line := w.pos, w.line
 		record, err := w.next()

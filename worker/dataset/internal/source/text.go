@@ -201,7 +201,7 @@ func (t *textFile) Load(ctx context.Context, u *Unit, consume func(*cells.Record
 // read reads the bytes of a unit.
 func (t *textFile) read(l *loader, u *Unit) error {
 	if u.text != nil {
-		l.buf = append(l.buf[:0], u.text...)
+		l.buf = append(roomForUnit(l.buf, len(u.text)), u.text...)
 		return nil
 	}
 	in, err := t.Open()
@@ -209,11 +209,19 @@ func (t *textFile) read(l *loader, u *Unit) error {
 		return err
 	}
 	defer in.Close()
-	l.buf = slices.Grow(l.buf[:0], int(u.Hi-u.Lo))[:u.Hi-u.Lo]
+	l.buf = roomForUnit(l.buf, int(u.Hi-u.Lo))[:u.Hi-u.Lo]
 	if _, err := in.ReadAt(l.buf, u.Lo); err != nil {
 		return fmt.Errorf("read data: %w", err)
 	}
 	return nil
+}
+
+// roomForUnit empties a buffer for so many bytes. A new one has some to spare, because the next unit may be a little larger.
+func roomForUnit(buf []byte, size int) []byte {
+	if size > cap(buf) {
+		return make([]byte, 0, size+size/16)
+	}
+	return buf[:0]
 }
 
 // sizeAt returns the size of the record at buf[i:]. That a record is torn can
