@@ -16,7 +16,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 )
@@ -125,7 +124,7 @@ func (a *Accumulator) Reset() {
 func (a *Accumulator) sort() {
 	if !a.sorted {
 		sortPairs(a.pairs)
-		slices.SortFunc(a.grouped, member.before)
+		sortMembers(a.grouped)
 		a.sorted = true
 	}
 }

@@ -83,6 +83,16 @@ func (m *Means) Add(score, label, weight float64) {
 	m.scores, m.labels = m.scores+float64(weight*score), m.labels+float64(weight*label)
 }
 
+// Join adds the samples of other. If that is a single one, the bits are those of Add.
+func (m *Means) Join(other *Means) {
+	m.Samples += other.Samples
+	m.Weight += other.Weight
+	m.scores += other.scores
+	m.labels += other.labels
+	m.errors += other.errors
+	m.noise += other.noise
+}
+
 // Bin returns the means of at least one sample.
 func (m *Means) Bin() Bin { return Bin{m.Samples, m.scores / m.Weight, m.labels / m.Weight} }
 

@@ -8,14 +8,20 @@ import (
 
 func TestPairsAreSortedAsNumbers(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for _, weights := range []int{1, 3} {
-		var a Accumulator
-		for range 5 * radixMin {
-			a.AddWeighted(float32(r.IntN(3000))/3000, float32(r.IntN(2)), float32(1+r.IntN(weights)), nil)
+	for _, c := range []struct{ samples, scores, weights int }{
+		{5 * radixMin, 3000, 1}, {5 * radixMin, 3000, 3}, {5 * sortedAtOnce, 1 << 20, 1}, {3 * sortedAtOnce, 1 << 20, 3}, {3 * sortedAtOnce, 1, 1},
+	} {
+		var plain, grouped Accumulator
+		for range c.samples {
+			score, label, weight := float32(r.IntN(c.scores))/float32(c.scores), float32(r.IntN(2)), float32(1+r.IntN(c.weights))
+			plain.AddWeighted(score, label, weight, nil)
+			grouped.AddWeighted(score, label, weight, []uint64{r.Uint64N(100)})
 		}
-		want := slices.Sorted(slices.Values(a.pairs))
-		if sortPairs(a.pairs); !slices.Equal(a.pairs, want) {
-			t.Errorf("pairs with %d different weights are out of order", weights)
+		pairs, members := slices.Sorted(slices.Values(plain.pairs)), slices.SortedFunc(slices.Values(grouped.grouped), member.before)
+		plain.sort()
+		grouped.sort()
+		if !slices.Equal(plain.pairs, pairs) || !slices.Equal(grouped.grouped, members) {
+			t.Errorf("%+v: the samples are out of order", c)
 		}
 	}
 }

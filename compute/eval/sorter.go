@@ -23,7 +23,7 @@ type order[T any] struct {
 var (
 	pairOrder = order[pair]{cmp.Compare[pair], sortPairs, 8, pair.weighted, appendPair, readPair}
 
-	memberOrder = order[member]{member.before, func(all []member) { slices.SortFunc(all, member.before) }, 17, func(m member) bool { return m.pair.weighted() },
+	memberOrder = order[member]{member.before, sortMembers, 17, func(m member) bool { return m.pair.weighted() },
 		func(b []byte, m member) []byte {
 			return appendPair(append(binary.BigEndian.AppendUint64(b, m.group), m.grade), m.pair)
 		},
