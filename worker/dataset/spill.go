@@ -1,8 +1,10 @@
 package dataset
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"sync"
 	"unsafe"
 
@@ -12,39 +14,48 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 )
 
-// spill keeps decoded blocks on disk that memory has no room for. Its file belongs to one
-// Set and holds blocks as they are in memory, so it needs no version. Without room, or with
+// spill keeps decoded blocks on disk that memory has no room for. Its files belong to one
+// Set and hold blocks as they are in memory, so they need no version. Without room, or with
 // a disk that fails, the files of the data are read again.
 type spill struct {
 	files *place.Files
 	log   *slog.Logger
 
-	mu   sync.Mutex // guards what follows
-	file *place.Scratch
-	off  bool // nothing more is written, which was said
+	mu sync.Mutex // guards what follows
+	// written are the files, and writes counts the blocks, which go to them in turn.
+	written []*place.Scratch
+	writes  int
+	off     bool // nothing more is written, which was said
 }
 
 // spilled is where a block is on disk; size is 0 where it is not.
 type spilled struct {
+	file *place.Scratch
 	at   int64
 	size int
 	sum  uint64
 }
 
-// open returns the file, which is made when it is first needed; nil when there is none.
+// The system lets one thread at a time write to a file, so every threadsOfFile threads get another, up to spillFilesMax.
+const threadsOfFile, spillFilesMax = 4, 8
+
+// open returns the file for the next block, which is made when it is first needed; nil when there is none.
 func (s *spill) open() *place.Scratch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.file == nil && !s.off {
-		var err error
-		if s.file, err = s.files.Scratch(); err != nil {
+	if !s.off && len(s.written) < min((runtime.GOMAXPROCS(0)+threadsOfFile-1)/threadsOfFile, spillFilesMax) {
+		if file, err := s.files.Scratch(); err != nil {
 			s.stop(full, err)
+		} else {
+			s.written = append(s.written, file)
 		}
 	}
 	if s.off {
 		return nil
 	}
-	return s.file
+	file := s.written[s.writes%len(s.written)]
+	s.writes++
+	return file
 }
 
 // What stop says.
@@ -61,13 +72,18 @@ func (s *spill) stop(why string, err error) {
 	}
 }
 
+var storedBlocks = sync.Pool{New: func() any { return new([]byte) }}
+
 // keep writes a block, if it can.
 func (s *spill) keep(b *block.Block) (to spilled) {
 	file := s.open()
 	if file == nil {
 		return to
 	}
-	data := b.Stored()
+	buffer := storedBlocks.Get().(*[]byte)
+	defer storedBlocks.Put(buffer)
+	*buffer = b.AppendStored((*buffer)[:0])
+	data := *buffer
 	at, err := file.Write(data)
 	if err != nil {
 		s.mu.Lock()
@@ -75,14 +91,14 @@ func (s *spill) keep(b *block.Block) (to spilled) {
 		s.stop(full, err)
 		return to
 	}
-	return spilled{at, len(data), xxh3.Hash(data)}
+	return spilled{file, at, len(data), xxh3.Hash(data)}
 }
 
 // read returns a block that was kept, nil when the disk has damaged it.
 func (s *spill) read(from spilled) *block.Block {
 	data := make([]uint64, (from.size+7)/8) // aligned for all numbers
 	bytes := unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(data))), from.size)
-	_, err := s.file.ReadAt(bytes, from.at)
+	_, err := from.file.ReadAt(bytes, from.at)
 	if err == nil && xxh3.Hash(bytes) != from.sum {
 		err = fmt.Errorf("the checksum of the block at byte %d is wrong", from.at)
 	}
@@ -95,11 +111,11 @@ func (s *spill) read(from spilled) *block.Block {
 	return nil
 }
 
-func (s *spill) close() error {
+func (s *spill) close() (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.file == nil {
-		return nil
+	for _, file := range s.written {
+		err = errors.Join(err, file.Close())
 	}
-	return s.file.Close()
+	return err
 }

@@ -1,6 +1,7 @@
 package block
 
 import (
+	"slices"
 	"unsafe"
 
 	"github.com/fathom-train/fathom/shard"
@@ -12,12 +13,12 @@ type blockHead struct {
 	groups, keys, samples, weights, offsets, first, weighted, index, labelCount, targets, dense, folds int64
 }
 
-// Stored returns the block as bytes: after the head come its slices, those with the widest
+// AppendStored appends the block as bytes: after the head come its slices, those with the widest
 // elements first, so that each is aligned.
-func (b *Block) Stored() []byte {
+func (b *Block) AppendStored(out []byte) []byte {
 	head := [1]blockHead{{int64(b.Rows), int64(b.Fields), int64(len(b.Groups)), int64(len(b.Keys)), int64(len(b.Samples)), int64(len(b.Weights)),
 		int64(len(b.Offsets)), int64(len(b.First)), int64(len(b.Weighted)), int64(len(b.Index)), int64(len(b.Labels)), int64(len(b.Targets)), int64(len(b.Dense)), int64(len(b.Folds))}}
-	out := make([]byte, 0, int64(unsafe.Sizeof(head))+b.Bytes())
+	out = slices.Grow(out, int(unsafe.Sizeof(head))+int(b.Bytes()))
 	out = appendRaw(out, head[:])
 	out = appendRaw(appendRaw(out, b.Groups), b.Keys)
 	out = appendRaw(appendRaw(appendRaw(out, b.Samples), b.Weights), b.Offsets)
