@@ -3,7 +3,6 @@ package worker
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -198,37 +197,6 @@ func (s *assignment) inspect(ctx context.Context, spec *job.Job) error {
 	}
 	a.describeColumns(ctx, r, spec, s.data.settings)
 	a.reportData(r)
-	return nil
-}
-
-// evaluate scores the ordered blocks and delivers each as soon as it is done.
-func (s *assignment) evaluate(ctx context.Context, t *trainer.Trainer) error {
-	split, ok := s.data.Split(s.order.GetSplit())
-	if !ok {
-		return fmt.Errorf("the data have no %s split", s.order.GetSplit())
-	}
-	end := split.Rows()
-	if part := int64(s.order.GetEndRow()); part > 0 {
-		end = min(end, part)
-	}
-	blocks := slices.Sorted(slices.Values(s.order.GetBlocks()))
-	for _, b := range blocks {
-		lo := int64(s.order.GetFirstRow()) + int64(b)*job.EvaluationBlockRows
-		hi := min(lo+job.EvaluationBlockRows, end)
-		if lo >= hi {
-			return fmt.Errorf("block %d lies outside the rows of the %s split, which end at %d", b, s.order.GetSplit(), end)
-		}
-		report, err := s.score(ctx, t, lo, hi)
-		if errors.Is(err, client.ErrVersionGone) {
-			return nil // the evaluation is over, another order is on its way
-		}
-		if err != nil {
-			return err
-		}
-		if err := s.deliver(ctx, b, report); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 

@@ -7,36 +7,74 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/search"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
-// score evaluates rows [lo, hi) of the ordered split: the model, or the ordered
-// candidates of a supernet.
-func (s *assignment) score(ctx context.Context, t *trainer.Trainer, lo, hi int64) (*proto.EvaluationBlock, error) {
-	split, version := s.order.GetSplit(), s.order.GetVersion()
-	if s.order.GetTask() == proto.Task_TASK_EVALUATE {
-		acc, err := t.Evaluate(ctx, split, version, lo, hi)
-		if err != nil {
-			return nil, err
-		}
-		return &proto.EvaluationBlock{Scores: acc.Append(nil)}, nil
+// evaluate scores the ordered blocks and delivers each as soon as it is done.
+func (s *assignment) evaluate(ctx context.Context, t *trainer.Trainer) error {
+	numbers := slices.Sorted(slices.Values(s.order.GetBlocks()))
+	blocks, err := s.rowsOf(numbers)
+	if err != nil || len(blocks) == 0 {
+		return err
 	}
+	if s.order.GetTask() == proto.Task_TASK_EVALUATE {
+		err = t.EvaluateBlocks(ctx, s.order.GetSplit(), s.order.GetVersion(), blocks, func(i int, acc *eval.Accumulator) error {
+			return s.deliver(ctx, numbers[i], &proto.EvaluationBlock{Scores: acc.Append(nil)})
+		})
+	} else {
+		err = s.scoreCandidates(ctx, t, numbers, blocks)
+	}
+	if errors.Is(err, client.ErrVersionGone) {
+		return nil // the evaluation is over, another order is on its way
+	}
+	return err
+}
+
+// rowsOf returns the rows of some blocks of the ordered split.
+func (s *assignment) rowsOf(numbers []uint64) (blocks []trainer.Range, err error) {
+	split, ok := s.data.Split(s.order.GetSplit())
+	if !ok {
+		return nil, fmt.Errorf("the data have no %s split", s.order.GetSplit())
+	}
+	end := split.Rows()
+	if part := int64(s.order.GetEndRow()); part > 0 {
+		end = min(end, part)
+	}
+	for _, b := range numbers {
+		lo := int64(s.order.GetFirstRow()) + int64(b)*job.EvaluationBlockRows
+		if lo >= end {
+			return nil, fmt.Errorf("block %d lies outside the rows of the %s split, which end at %d", b, s.order.GetSplit(), end)
+		}
+		blocks = append(blocks, trainer.Range{Lo: lo, Hi: min(lo+job.EvaluationBlockRows, end)})
+	}
+	return blocks, nil
+}
+
+// scoreCandidates evaluates the ordered candidates of a supernet on some blocks.
+func (s *assignment) scoreCandidates(ctx context.Context, t *trainer.Trainer, numbers []uint64, blocks []trainer.Range) error {
 	var o search.ScoreRequest
 	if err := json.Unmarshal(s.order.GetCandidates(), &o); err != nil {
-		return nil, fmt.Errorf("read the ordered candidates: %w", err)
+		return fmt.Errorf("read the ordered candidates: %w", err)
 	}
-	all, err := t.EvaluateCandidates(ctx, split, version, lo, hi, o)
-	if err != nil {
-		return nil, err
+	for i, block := range blocks {
+		all, err := t.EvaluateCandidates(ctx, s.order.GetSplit(), s.order.GetVersion(), block.Lo, block.Hi, o)
+		if err != nil {
+			return err
+		}
+		report := &proto.EvaluationBlock{}
+		for _, acc := range all {
+			report.Candidates = append(report.Candidates, acc.Append(nil))
+		}
+		if err := s.deliver(ctx, numbers[i], report); err != nil {
+			return err
+		}
 	}
-	report := &proto.EvaluationBlock{}
-	for _, acc := range all {
-		report.Candidates = append(report.Candidates, acc.Append(nil))
-	}
-	return report, nil
+	return nil
 }
 
 // survey counts the rows of the ordered shards.

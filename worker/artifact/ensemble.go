@@ -57,7 +57,7 @@ func (m Member) Scorer(rows trainer.Weights, packed model.Weights) (*trainer.Sco
 // Scorer returns a scorer for large batches, which reads the tables from their mapped files.
 func (m *Models) Scorer() (all *trainer.Scorer, err error) {
 	for _, member := range m.Members {
-		s, err := member.Scorer(member.Artifact, nil)
+		s, err := member.Scorer(member.Artifact, model.Weights{})
 		if err != nil {
 			return nil, err
 		}

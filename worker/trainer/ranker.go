@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"context"
 	"math"
 	"slices"
 
@@ -35,11 +36,11 @@ type ranker struct {
 // partItems is the most items of a part. It bounds what a validation costs beside the vectors of the items.
 const partItems = 1 << 16
 
-func newRanker(j *job.Job, items *dataset.Items, towers func(*dataset.Batch) ([]float32, error)) (*ranker, error) {
+func newRanker(ctx context.Context, j *job.Job, items *dataset.Items, threads int, towers threadTowers) (*ranker, error) {
 	if items == nil {
 		return nil, &dataset.InputError{Msg: "a retrieval model cannot be measured without a catalog"}
 	}
-	vectors, err := ItemVectors(items, towers)
+	vectors, err := itemVectors(ctx, items, threads, towers)
 	if err != nil {
 		return nil, err
 	}

@@ -19,14 +19,13 @@ import (
 type Scorer struct {
 	t *Trainer
 	s slot
-	// dense and packed are the arguments of NewScorer, and twins has the Scorer of each thread (scorers.go).
+	// dense and packed are the arguments of NewScorer, and team has the Scorer of each thread (scorers.go).
 	dense  [][]float32
 	packed model.Weights
-	twins  []*Scorer
+	team   []*Scorer
 	// others are the further members of an ensemble.
 	others []*Scorer
 	sums   []float64
-	read   dataset.Records // by Scan
 	// rows and decode are nil without CacheRows. index has the place in rows of each occurrence.
 	rows   *rowCache
 	decode func(table int, dst []float32, keys []shard.Key)
@@ -67,10 +66,16 @@ func (n notFinite) Error() string {
 
 // Score returns the predictions for the samples, [n, Width of the job's Head], valid until the next call.
 func (s *Scorer) Score(ctx context.Context, r *dataset.Records) ([]float32, error) {
-	if err := s.gather(ctx, r); err != nil {
+	gathered, err := s.load(ctx, r)
+	if err != nil {
 		return nil, err
 	}
-	scores := s.t.score(&s.s, s.t.head)
+	var scores []float32
+	if gathered {
+		scores = s.t.score(&s.s, s.t.head)
+	} else {
+		scores = s.t.gatherAndScore(&s.s, s.t.head)
+	}
 	for i, p := range scores {
 		if p-p != 0 {
 			return nil, notFinite(i / s.t.head.Width)
@@ -103,31 +108,30 @@ func (s *Scorer) average(ctx context.Context, r *dataset.Records, scores []float
 	return nil
 }
 
-// Scan scores rows [lo, hi) of a split, and calls f as Trainer.Predict does.
-func (s *Scorer) Scan(ctx context.Context, data *dataset.Split, lo, hi int64, f func(first int64, predictions []float32, b *dataset.Batch) error) error {
-	for lo, end := range pieces(lo, hi) {
-		if err := data.Read(ctx, &s.read.Batch, lo, end); err != nil {
-			return fmt.Errorf("read rows %d to %d: %w", lo, end, err)
-		}
-		scores, err := s.Score(ctx, &s.read)
-		if n := notFinite(0); errors.As(err, &n) {
-			err = notFinite(lo) + n
-			if where, unknown := data.LocateRow(ctx, lo+int64(n)); unknown == nil {
-				err = fmt.Errorf("the score of %s is not a number: check the numeric fields for extreme values", where)
-			}
-		}
-		if err == nil {
-			err = f(lo, scores, &s.read.Batch)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+// Scored is some records with their predictions.
+type Scored struct {
+	dataset.Records
+	Predictions []float32
 }
 
-// gather fills the model's input.
-func (s *Scorer) gather(ctx context.Context, r *dataset.Records) error {
+// ScoreRows reads and scores some rows of a split, in the memory of to.
+func (s *Scorer) ScoreRows(ctx context.Context, data *dataset.Split, rows Range, to *Scored) error {
+	if err := data.Read(ctx, &to.Batch, rows.Lo, rows.Hi); err != nil {
+		return fmt.Errorf("read rows %d to %d: %w", rows.Lo, rows.Hi, err)
+	}
+	scores, err := s.Score(ctx, &to.Records)
+	if n := notFinite(0); errors.As(err, &n) {
+		err = notFinite(rows.Lo) + n
+		if where, unknown := data.LocateRow(ctx, rows.Lo+int64(n)); unknown == nil {
+			err = fmt.Errorf("the score of %s is not a number: check the numeric fields for extreme values", where)
+		}
+	}
+	to.Predictions = append(to.Predictions[:0], scores...)
+	return err
+}
+
+// load gets the rows that some records read. It reports whether it has put them into the model's input already.
+func (s *Scorer) load(ctx context.Context, r *dataset.Records) (gathered bool, err error) {
 	s.s.statistics.read = s.s.samples() // expand writes there, which must not be the memory of earlier records
 	s.s.data, s.s.shared, s.s.context = r.Batch, r.Shared, r.Context
 	if s.t.lines == nil && s.t.plain && !s.serves() {
@@ -138,19 +142,19 @@ func (s *Scorer) gather(ctx context.Context, r *dataset.Records) error {
 	}
 	if s.rows != nil {
 		s.gatherCached()
-		return ctx.Err()
+		return true, ctx.Err()
 	}
-	if !s.fill(r) {
-		s.find(r)
-		if err := s.t.cfg.Weights.Pull(ctx, 0, s.s.request(), nil); err != nil {
-			return err
-		}
-		s.t.readCommon(&s.s)
-		s.t.round(&s.s)
-		s.t.weigh(&s.s)
-		s.t.gather(&s.s, false)
+	if s.fill(r) {
+		return true, nil
 	}
-	return nil
+	s.find(r)
+	if err := s.t.cfg.Weights.Pull(ctx, 0, s.s.request(), nil); err != nil {
+		return false, err
+	}
+	s.t.readCommon(&s.s)
+	s.t.round(&s.s)
+	s.t.weigh(&s.s)
+	return false, nil
 }
 
 // Filler is Weights that can write the input of a model, which costs less than copying rows twice.

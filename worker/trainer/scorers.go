@@ -2,6 +2,7 @@ package trainer
 
 import (
 	"context"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -15,23 +16,30 @@ const scorersMax, rankersMax = 32, 8
 // scoringThreads returns how many pieces the caller should score at once.
 func scoringThreads() int { return min(gemm.Threads(), scorersMax) }
 
-// inOrder is parallel.InOrder with a Scorer for each thread. The first is s, which keeps the others for the next time.
-func inOrder[R any](ctx context.Context, s *Scorer, n, threads int, work func(ctx context.Context, own *Scorer, i int, result *R) error, stages ...func(i int, result *R) error) error {
-	for len(s.twins) < threads {
-		s.twins = append(s.twins, nil)
+// Team has a Scorer of one model for each thread of a parallel map.
+type Team struct{ scorers []*Scorer }
+
+// Team returns one for as many threads as the caller should use. The first has s, which keeps the others for the next time.
+func (s *Scorer) Team() Team {
+	if s.team == nil {
+		s.team = make([]*Scorer, scorersMax)
+		s.team[0] = s
 	}
-	s.twins[0] = s
-	return parallel.InOrder(ctx, n, threads, func(ctx context.Context, thread, i int, result *R) (err error) {
-		if s.twins[thread] == nil {
-			if s.twins[thread], err = s.twin(); err != nil {
-				return err
-			}
-		}
-		return work(ctx, s.twins[thread], i, result)
-	}, stages...)
+	return Team{s.team[:scoringThreads()]}
 }
 
-// twin returns another Scorer of the same model. They share the weights.
+// Threads returns their number.
+func (t Team) Threads() int { return len(t.scorers) }
+
+// Of returns the Scorer of a thread, which only that thread may ask for.
+func (t Team) Of(thread int) (_ *Scorer, err error) {
+	if t.scorers[thread] == nil {
+		t.scorers[thread], err = t.scorers[0].twin()
+	}
+	return t.scorers[thread], err
+}
+
+// twin returns a Scorer of the same model for another goroutine. They share the weights. It may be called while s is in use.
 func (s *Scorer) twin() (*Scorer, error) {
 	twin, err := NewScorer(s.t.cfg.Job, s.t.cfg.Weights, s.dense, s.packed)
 	if err != nil {
@@ -52,7 +60,8 @@ func (s *Scorer) twin() (*Scorer, error) {
 
 // MeasuredAll returns Measured of some batches, one after the other. They are scored side by side.
 func (s *Scorer) MeasuredAll(ctx context.Context, batches []*dataset.Batch) (all []float32, err error) {
-	threads := scoringThreads()
+	team := s.Team()
+	threads := team.Threads()
 	var ranker *ranker
 	if s.t.head.Retrieval != nil && len(batches) > 0 {
 		if err := s.prepareRanker(ctx, batches[0].Items); err != nil {
@@ -60,9 +69,13 @@ func (s *Scorer) MeasuredAll(ctx context.Context, batches []*dataset.Batch) (all
 		}
 		threads, ranker = min(threads, rankersMax), s.t.ranker.twin()
 	}
-	err = inOrder(ctx, s, len(batches), threads, func(ctx context.Context, own *Scorer, i int, result *[]float32) error {
-		if ranker != nil && (own.t.ranker == nil || own.t.ranker.Items != ranker.Items) {
-			own.t.ranker = ranker.twin()
+	err = parallel.InOrder(ctx, len(batches), threads, func(ctx context.Context, thread, i int, result *[]float32) error {
+		own, err := team.Of(thread)
+		if err != nil {
+			return err
+		}
+		if ranker != nil {
+			own.t.rankerLike(ranker)
 		}
 		some, err := own.Measured(ctx, batches[i])
 		*result = append((*result)[:0], some...)
@@ -75,4 +88,20 @@ func (s *Scorer) MeasuredAll(ctx context.Context, batches []*dataset.Batch) (all
 		return nil, err
 	}
 	return all, nil
+}
+
+// Scan scores rows [lo, hi) of a split side by side, and calls f as Trainer.Predict does.
+func (s *Scorer) Scan(ctx context.Context, data *dataset.Split, lo, hi int64, f func(first int64, predictions []float32, b *dataset.Batch) error) error {
+	scanner, err := s.twin() // f may use s meanwhile
+	if err != nil {
+		return err
+	}
+	ranges, team := slices.Collect(pieces(lo, hi)), scanner.Team()
+	return parallel.InOrder(ctx, len(ranges), team.Threads(), func(ctx context.Context, thread, i int, p *Scored) error {
+		own, err := team.Of(thread)
+		if err != nil {
+			return err
+		}
+		return own.ScoreRows(ctx, data, ranges[i], p)
+	}, func(i int, p *Scored) error { return f(ranges[i].Lo, p.Predictions, &p.Batch) })
 }

@@ -20,59 +20,106 @@ func (t *Trainer) EvaluateCandidates(ctx context.Context, split string, version 
 	if err := t.checkRequest(o); err != nil {
 		return nil, err
 	}
-	p := t.search.super
-	dropped := make([][][]int, len(o.Candidates))
+	c, err := t.openScan(ctx, split, version)
+	if err != nil {
+		return nil, err
+	}
+	defer c.close()
+	all, err := t.newCandidates(o)
+	if err != nil {
+		return nil, err
+	}
+	defer t.forgetCandidates()
 	acc := make([]*eval.Accumulator, len(o.Candidates))
 	for i := range acc {
-		acc[i], dropped[i] = &eval.Accumulator{}, p.dropped(o, i)
+		acc[i] = &eval.Accumulator{}
 	}
-	if c := t.search.sampleGates; c != nil {
-		var err error
-		if c.scored, err = c.numbers(o.Clusters); err != nil {
-			return nil, err
-		}
-		defer func() { c.scored = nil }()
-	}
-	if len(o.Above) > 0 {
-		defer func() { p.uses.above = nil }()
-	}
-	if p.roundings != nil {
-		defer func() { p.roundings.as = nil }()
-	}
-	defer model.OnlyDimensions(t.net, nil)
-	var full []float32
-	// see fills the model's input for candidate i. again says that it has that of the one before, of the same slot.
-	see := func(s *slot, i int, again bool) {
-		if !again || len(o.Above) > 0 && !slices.Equal(o.Above[i], o.Above[i-1]) || len(o.Precisions) > 0 || t.plan.HasSequences() {
-			if len(o.Above) > 0 {
-				p.uses.above = o.Above[i]
-			}
-			if len(o.Precisions) > 0 {
-				p.roundings.as = storedAs(o, i)
-			}
-			t.gather(s, false)
-			full = append(full[:0], t.input[p.column]...)
-		}
-		copy(t.input[p.column], full)
-		t.drop(s, dropped[i])
-	}
+	ranges := slices.Collect(parts(lo, hi, o.Share))
 	if t.head.Retrieval != nil { // each candidate has its own vectors for the catalog
-		defer func() { t.ranker = nil }()
 		for i := range acc {
 			t.ranker = nil
-			if err := t.evaluateRanks(ctx, acc[i], split, version, parts(lo, hi, o.Share), func(s *slot) { see(s, i, false) }); err != nil {
+			err := c.rank(ctx, ranges, func(own *Trainer, s *slot) { all.see(own, s, i, false) }, func(_ int, p *scanned) error {
+				t.measureInto(acc[i], p.numbers, &p.data)
+				return nil
+			})
+			if err != nil {
 				return nil, err
 			}
 		}
 		return acc, nil
 	}
-	return acc, t.scan(ctx, split, version, parts(lo, hi, o.Share), func(s *slot, _ int64) error {
+	return acc, c.run(ctx, ranges, func(own *Trainer, _ int, p *scanned) error {
 		for i := range acc {
-			see(s, i, i > 0)
-			t.head.MeasureWeighted(acc[i], t.score(s, t.head), s.data.Truth(0, s.data.N), s.data.Samples, s.data.Groups)
+			all.see(own, p.slot, i, i > 0)
+			p.numbers = append(p.numbers, own.score(p.slot, t.head)...)
+		}
+		return nil
+	}, func(_ int, p *scanned) error {
+		each := p.data.N * t.head.Width
+		for i := range acc {
+			t.measureInto(acc[i], p.numbers[i*each:][:each], &p.data)
 		}
 		return nil
 	})
+}
+
+// candidates is what all threads need to score those of an order.
+type candidates struct {
+	search.ScoreRequest
+	// dropped has by candidate and field the dimensions that it does not see, and gates is for sampleGates.scored.
+	dropped [][][]int
+	gates   []float32
+}
+
+func (t *Trainer) newCandidates(o search.ScoreRequest) (_ *candidates, err error) {
+	all := &candidates{ScoreRequest: o}
+	for i := range o.Candidates {
+		all.dropped = append(all.dropped, t.search.super.dropped(o, i))
+	}
+	if c := t.search.sampleGates; c != nil {
+		all.gates, err = c.numbers(o.Clusters)
+	}
+	return all, err
+}
+
+// see fills the input of a Trainer's model for candidate i. again says that it has that of the one before, of the same slot.
+func (o *candidates) see(t *Trainer, s *slot, i int, again bool) {
+	p := t.search.super
+	if !again || len(o.Above) > 0 && !slices.Equal(o.Above[i], o.Above[i-1]) || len(o.Precisions) > 0 || t.plan.HasSequences() {
+		if c := t.search.sampleGates; c != nil {
+			c.scored = o.gates
+		}
+		if len(o.Above) > 0 {
+			p.uses.above = o.Above[i]
+		}
+		if len(o.Precisions) > 0 {
+			p.roundings.as = storedAs(o.ScoreRequest, i)
+		}
+		t.gather(s, false)
+		p.full = append(p.full[:0], t.input[p.column]...)
+	}
+	copy(t.input[p.column], p.full)
+	t.drop(s, o.dropped[i])
+}
+
+// forgetCandidates undoes what see has done to the Trainers of all threads.
+func (t *Trainer) forgetCandidates() {
+	for _, own := range t.scorers {
+		if own == nil {
+			continue
+		}
+		if c := own.search.sampleGates; c != nil {
+			c.scored = nil
+		}
+		if c := own.search.super.uses; c != nil {
+			c.above = nil
+		}
+		if c := own.search.super.roundings; c != nil {
+			c.as = nil
+		}
+		model.OnlyDimensions(own.net, nil)
+		own.ranker = nil
+	}
 }
 
 // drop zeroes some dimensions of each field in the model's input.
@@ -155,14 +202,14 @@ const partRows = 512
 // parts yields the ranges of [lo, hi) that belong to a share of the rows: the first
 // part and others at even distances, so that files in any order are represented. Rows
 // are counted from the split's beginning, so blocks that are scored elsewhere fit.
-func parts(lo, hi int64, share float64) iter.Seq2[int64, int64] {
+func parts(lo, hi int64, share float64) iter.Seq[Range] {
 	if share >= 1 {
 		return pieces(lo, hi)
 	}
-	return func(yield func(lo, hi int64) bool) {
+	return func(yield func(Range) bool) {
 		for at := lo; at < hi; at += partRows {
 			n := float64(at / partRows)
-			if math.Floor(float64(n*share)) > math.Floor(float64((n-1)*share)) && !yield(at, min(at+partRows, hi)) {
+			if math.Floor(float64(n*share)) > math.Floor(float64((n-1)*share)) && !yield(Range{at, min(at+partRows, hi)}) {
 				return
 			}
 		}

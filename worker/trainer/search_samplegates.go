@@ -3,6 +3,7 @@ package trainer
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -182,13 +183,22 @@ func (t *Trainer) cluster(ctx context.Context, version uint64) (clusters []searc
 	share := min(1, clusterRows/float64(max(1, split.Rows())))
 	var samples []uint64
 	counts := make([]int64, c.gates)
-	err = t.scan(ctx, "valid", version, parts(0, split.Rows(), share), func(s *slot, _ int64) error {
-		c.decide(s, false)
-		for i := range s.data.N {
-			supernet.Pack(c.bits, c.logits[i*c.gates:(i+1)*c.gates])
-			samples = append(samples, c.bits...)
+	valid, err := t.openScan(ctx, "valid", version)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer valid.close()
+	bits := make([]uint64, len(c.bits))
+	err = valid.run(ctx, slices.Collect(parts(0, split.Rows(), share)), func(own *Trainer, _ int, p *scanned) error {
+		own.search.sampleGates.decide(p.slot, false)
+		p.numbers = append(p.numbers, own.search.sampleGates.logits...)
+		return nil
+	}, func(_ int, p *scanned) error {
+		for logits := range slices.Chunk(p.numbers, c.gates) {
+			supernet.Pack(bits, logits)
+			samples = append(samples, bits...)
 			for g := range counts {
-				counts[g] += int64(c.bits[g/64] >> (g % 64) & 1)
+				counts[g] += int64(bits[g/64] >> (g % 64) & 1)
 			}
 		}
 		return nil

@@ -25,6 +25,8 @@ type super struct {
 	uses       *uses
 	// roundings is nil where no precisions are chosen.
 	roundings *roundings
+	// full is the searched column of the model's input before a candidate drops dimensions.
+	full []float32
 }
 
 // addSupernet adds what the job's search trains beside the model, if there is one.

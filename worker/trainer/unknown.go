@@ -24,9 +24,9 @@ type Unknown struct {
 	fields   []job.Field
 	spec     embedding.Spec
 	of, lack []int64 // by field
-	keys     []shard.Key
-	unique   dedup
-	lacking  [][]shard.Key // by field: the keys of the last batch that have no row, ascending
+	// last is what was counted last, and own is the memory of Add.
+	last *Lookup
+	own  Lookup
 }
 
 // NewUnknown returns a counter for the model of a job. has tells which of some ascending keys have a
@@ -37,8 +37,7 @@ func NewUnknown(j *job.Job, name string, has func(table int, keys []shard.Key) (
 		return nil, err
 	}
 	fields := j.Spec.Data.ResolvedFields()
-	return &Unknown{name: name, has: has, plan: plan, fields: fields, spec: j.Spec.Embedding, of: make([]int64, len(fields)), lack: make([]int64, len(fields)),
-		lacking: make([][]shard.Key, len(fields))}, nil
+	return &Unknown{name: name, has: has, plan: plan, fields: fields, spec: j.Spec.Embedding, of: make([]int64, len(fields)), lack: make([]int64, len(fields))}, nil
 }
 
 // Known reports which of a field's keys, in ascending order, have a row in any of its tables. has is as for NewUnknown.
@@ -57,43 +56,33 @@ func Known(plan *embedding.Plan, has func(table int, keys []shard.Key) ([]bool, 
 	return known, nil
 }
 
-// Add looks up the values of a batch, once each.
+// Add looks up the values of a batch, and counts them.
 func (m *Unknown) Add(b *dataset.Batch) error {
-	for i := range m.fields {
-		if !m.plan.Tells(m.spec, i) {
-			continue
-		}
-		m.keys = m.keys[:0]
-		for r := range b.N {
-			// An empty history has a placeholder of weight 0, which never gets a row.
-			if m.fields[i].Sequence == "" || b.Weights[b.Offsets[r*b.Fields+i]] != 0 {
-				m.keys = append(m.keys, b.Values(r, i)...)
-			}
-		}
-		m.unique.Build(m.keys)
-		known, err := Known(m.plan, m.has, i, m.unique.Keys)
-		if err != nil {
-			return err
-		}
-		m.of[i] += int64(len(m.keys))
-		m.lacking[i] = m.lacking[i][:0]
-		for at, k := range m.unique.Keys {
-			if !known[at] {
-				m.lack[i] += int64(m.unique.Counts[at])
-				m.lacking[i] = append(m.lacking[i], k)
-			}
-		}
+	if err := m.Look(b, &m.own); err != nil {
+		return err
 	}
+	m.Count(&m.own)
 	return nil
 }
+
+// Count counts the values of a batch that was looked up.
+func (m *Unknown) Count(l *Lookup) {
+	m.last = l
+	for i, f := range l.fields {
+		m.of[i] += f.values
+		m.lack[i] += f.lack
+	}
+}
+
+// Last returns the Lookup of the last batch.
+func (m *Unknown) Last() *Lookup { return m.last }
 
 // Fields returns the fields of the model.
 func (m *Unknown) Fields() []job.Field { return m.fields }
 
 // Lacks reports whether a key that a field had in the last batch has no row.
 func (m *Unknown) Lacks(field int, k shard.Key) bool {
-	_, found := slices.BinarySearch(m.lacking[field], k)
-	return found
+	return m.last != nil && m.last.fields[field].lacks(k)
 }
 
 // Notices says which values have no row, and why that may be.

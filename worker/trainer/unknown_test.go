@@ -34,7 +34,7 @@ func TestAnEmptyHistoryHasNoUnknownValue(t *testing.T) {
 	m := &Unknown{
 		fields: []job.Field{{Name: "seen", Sequence: "history"}},
 		plan:   &embedding.Plan{Tables: []embedding.Table{{}}, Fields: [][]embedding.Part{{{Table: 0}}}},
-		of:     []int64{0}, lack: []int64{0}, lacking: [][]shard.Key{nil},
+		of:     []int64{0}, lack: []int64{0},
 		has: func(_ int, keys []shard.Key) (has []bool, _ error) {
 			for _, k := range keys {
 				has = append(has, k == 1)

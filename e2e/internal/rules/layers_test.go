@@ -139,7 +139,8 @@ var layers = map[string][]string{
 	"worker/internal/huge":             {},
 	"worker/internal/radix":            {},
 	"worker/internal/nearest":          {"worker/internal/huge", "compute/kernel"},
-	"worker/internal/parallel":         {"compute/gemm"},
+	"worker/internal/parallel":         {"internal/ordered"},
+	"internal/ordered":                 {"compute/gemm"},
 	"coordinator/frontier":             {"compute/kernel", "ps/checkpoint", "compute/eval", "coordinator/job"},
 	"worker/analysis/internal/distill": {"worker/internal/parallel", "worker/analysis/internal/numbering", "worker/artifact", "worker/artifact/untrained", "shard", "compute/embedding", "worker/dataset", "coordinator/job", "compute/optim", "compute/gemm", "compute/kernel", "coordinator/frontier", "worker/trainer", "worker/analysis/probe", "ps/client", "compute/model", "compute/random"},
 	"deploy/plan":                      {"coordinator/job"},
@@ -205,13 +206,13 @@ var layers = map[string][]string{
 	// probe scores records with changed models, for diagnose and for quantize, which stores embeddings in fewer bits.
 	"worker/analysis/probe": {"worker/analysis/internal/numbering", "worker/internal/parallel", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// explain adds the linear baseline and the feature importance to the result of a run.
-	"worker/analysis/explain": {"worker/analysis/internal/numbering", "proto/text/show", "ps/newfile", "compute/model", "coordinator/client", "worker/analysis/linear", "compute/gemm", "worker/trainer", "ps/export", "worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
+	"worker/analysis/explain": {"worker/internal/parallel", "worker/analysis/internal/numbering", "proto/text/show", "ps/newfile", "compute/model", "coordinator/client", "worker/analysis/linear", "compute/gemm", "worker/trainer", "ps/export", "worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
 	"worker/analysis/budget": {"compute/gemm", "coordinator/client", "ps/bucket", "worker/internal/blend", "ps/fsm", "worker/internal/parallel", "worker/artifact/untrained", "worker/analysis/internal/distill", "ps/table", "coordinator/frontier", "compute/eval", "proto", "worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"compute/embedding", "compute/kernel", "compute/model", "compute/random", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/analysis/quantize": {"worker/analysis/budget", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
 	"cmd/internal/analysis/diagnose": {"worker/analysis/linear", "coordinator/report", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "worker/analysis/matrix", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
 		"worker/dataset", "worker/trainer"},
-	"cmd/internal/inference/predict": {"compute/kernel", "worker/analysis/probe", "worker/analysis/explain", "worker/scoring/engine", "proto/fault", "ps/newfile", "worker/artifact", "coordinator/report", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
+	"cmd/internal/inference/predict": {"internal/ordered", "compute/kernel", "worker/analysis/probe", "worker/analysis/explain", "worker/scoring/engine", "proto/fault", "ps/newfile", "worker/artifact", "coordinator/report", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
 		"worker/dataset", "worker/trainer"},
 	// untrained writes models with random weights, for tests and measurements.
 	"worker/artifact/untrained": {"worker/artifact", "compute/embedding", "compute/model", "compute/random", "coordinator/job", "ps/export", "ps/fsm", "ps/table", "shard", "worker/dataset"},

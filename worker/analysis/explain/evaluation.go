@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // ColumnsMax is by how many columns an Evaluation can divide, and idsMax for how many fields it tells new ids from known ones.
@@ -50,10 +51,12 @@ type Details struct {
 	Group, Weight, Against string
 }
 
-// Scored is a batch with the predictions of the model. The rest is only for Details.
+// Scored is a batch with the predictions of the model. Other and Texts are only for Details.
 type Scored struct {
 	*dataset.Batch
 	Predictions []float32
+	// Lookup is that of the batch. Add fills it in.
+	Lookup *trainer.Lookup
 	// Other has the predictions of the other model, in the same layout.
 	Other []float64
 	// Texts has, for each record, its values in the columns of Details.By.
@@ -92,6 +95,12 @@ func (e *Evaluation) Add(b Scored) error {
 	if e.Head.Plain {
 		e.Segments.Add(b.Predictions, b.Batch)
 	}
+	b.Lookup = e.Unknown.Last()
+	return e.AddDetails(b)
+}
+
+// AddDetails is the rest of Add, for a caller that uses Segments.Parts.
+func (e *Evaluation) AddDetails(b Scored) error {
 	if e.Details == nil {
 		return nil
 	}
@@ -142,7 +151,7 @@ func (e *Evaluation) samplesOf(b Scored) []eval.Sample {
 		}
 		for i, field := range e.ids {
 			if keys := b.Values(r, field); len(keys) == 1 && keys[0] != e.missing[i] {
-				s.Segments[1+len(e.Details.By)+i] = 1 + uint8(indicator(e.Unknown.Lacks(field, keys[0])))
+				s.Segments[1+len(e.Details.By)+i] = 1 + uint8(indicator(b.Lookup.Lacks(field, r)))
 			}
 		}
 	}

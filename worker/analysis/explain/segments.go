@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"runtime"
 	"slices"
 
@@ -14,9 +13,11 @@ import (
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/internal/numbering"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
@@ -44,40 +45,70 @@ type Segments struct {
 
 // tallies has the means of one categorical field: by value, and of all values without a row.
 type tallies struct {
-	values  map[shard.Key]*eval.Means
+	keys    numbering.Keys
+	values  []eval.Means // by the numbers of the keys
 	unknown eval.Means
 }
 
 // Add takes in the labelled records that have one value in a field.
 func (g *Segments) Add(scores []float32, b *dataset.Batch) {
-	for i, f := range g.Unknown.Fields() {
-		if f.Type == "numeric" || f.Type == job.TypeText || f.Key != "" || f.Crossed() {
+	g.Parts(1)[0](Scored{Batch: b, Predictions: scores, Lookup: g.Unknown.Last()})
+}
+
+// Parts divides Add by the fields into up to so many functions, which may run side by side. Each must get all batches in their order.
+func (g *Segments) Parts(most int) (parts []func(Scored)) {
+	all := g.Unknown.Fields()
+	if g.fields == nil {
+		g.fields = make([]tallies, len(all))
+	}
+	var watched []int
+	for i, f := range all {
+		if f.Type != "numeric" && f.Type != job.TypeText && f.Key == "" && !f.Crossed() {
+			watched = append(watched, i)
+		}
+	}
+	n := max(1, min(most, len(watched)))
+	for part := range n {
+		fields := watched[part*len(watched)/n : (part+1)*len(watched)/n]
+		parts = append(parts, func(b Scored) { g.addFields(b, fields) })
+	}
+	return parts
+}
+
+func (g *Segments) addFields(b Scored, fields []int) {
+	for r, score := range b.Predictions {
+		label, weight := b.Labels[r], b.Weight(r)
+		if label != label || weight == 0 {
 			continue
 		}
-		if len(g.fields) == 0 {
-			g.fields = make([]tallies, len(g.Unknown.Fields()))
-		}
-		s := &g.fields[i]
-		if s.values == nil {
-			s.values = map[shard.Key]*eval.Means{}
-		}
-		for r, score := range scores {
-			keys, label := b.Keys[b.Offsets[r*b.Fields+i]:b.Offsets[r*b.Fields+i+1]], b.Labels[r]
-			if len(keys) != 1 || label != label || b.Weight(r) == 0 {
+		var own eval.Means
+		own.Add(float64(score), float64(label), float64(weight))
+		offsets := b.Offsets[r*b.Fields:]
+		for _, field := range fields {
+			if offsets[field+1] != offsets[field]+1 {
 				continue
 			}
-			t := s.values[keys[0]]
-			if g.Unknown.Lacks(i, keys[0]) {
-				t = &s.unknown
-			} else if t == nil && len(s.values) < valuesWatched {
-				t = new(eval.Means)
-				s.values[keys[0]] = t
-			}
-			if t != nil {
-				t.Add(float64(score), float64(label), float64(b.Weight(r)))
+			s := &g.fields[field]
+			if b.Lookup.Lacks(field, r) {
+				s.unknown.Join(&own)
+			} else if t := s.of(b.Keys[offsets[field]]); t != nil {
+				t.Join(&own)
 			}
 		}
 	}
+}
+
+// of returns the means of a value that has a row, or nil if it has come too late to be watched.
+func (s *tallies) of(k shard.Key) *eval.Means {
+	number := s.keys.Find(k)
+	if number < 0 {
+		if len(s.values) == valuesWatched {
+			return nil
+		}
+		number = s.keys.Add(k)
+		s.values = append(s.values, eval.Means{})
+	}
+	return &s.values[number]
 }
 
 // found is a segment with the place of its field, and the key of its value unless it has many.
@@ -99,12 +130,13 @@ func (g *Segments) Worst(ctx context.Context, labelled uint64) (worst []report.S
 		if large(&s.unknown) {
 			list = append(list, found{Segment: report.Segment{Field: name, Value: "(unknown values)", Group: report.GroupOf(&s.unknown)}})
 		}
-		keys := slices.SortedFunc(maps.Keys(s.values), func(a, b shard.Key) int {
-			return cmp.Or(cmp.Compare(s.values[b].Samples, s.values[a].Samples), cmp.Compare(a, b))
+		numbers := first(len(s.values))
+		slices.SortFunc(numbers, func(a, b int) int {
+			return cmp.Or(cmp.Compare(s.values[b].Samples, s.values[a].Samples), cmp.Compare(s.keys.All[a], s.keys.All[b]))
 		})
-		for rank, key := range keys {
-			if t := s.values[key]; large(t) {
-				list = append(list, found{report.Segment{Field: name, Value: fmt.Sprintf("(frequent value %d)", rank+1), Group: report.GroupOf(t)}, i, &key})
+		for rank, number := range numbers {
+			if t := &s.values[number]; large(t) {
+				list = append(list, found{report.Segment{Field: name, Value: fmt.Sprintf("(frequent value %d)", rank+1), Group: report.GroupOf(t)}, i, &s.keys.All[number]})
 			}
 		}
 	}
@@ -203,21 +235,33 @@ func addSegments(ctx context.Context, r *report.Result, a *export.Artifact, j *j
 	if err != nil {
 		return err
 	}
-	g := Evaluation{Head: j.Head(), Segments: Segments{Data: j.Spec.Data, Split: split, inventory: data.Inventory}}
+	g := Segments{Data: j.Spec.Data, Split: split, inventory: data.Inventory}
 	if g.Unknown, err = trainer.NewUnknown(j, split, a.Has); err != nil {
 		return err
 	}
 	rows := drawRows(sample, max(segmentedMin, int(data.work/segmentedShare)))
-	for some := range slices.Chunk(rows, probe.PieceRows) {
-		b := sample.Batch(some)
-		scores, err := scorer.Score(ctx, &dataset.Records{Batch: *b})
-		if err = cmp.Or(err, g.Unknown.Add(b)); err != nil {
-			return err
-		}
-		if err := g.Add(Scored{Batch: b, Predictions: scores}); err != nil {
-			return err
-		}
+	if err := g.addRows(ctx, scorer, sample, rows); err != nil {
+		return err
 	}
 	r.Calibration.Segments, err = g.Worst(ctx, uint64(len(rows)))
 	return err
+}
+
+// addRows scores some records of a sample side by side, and takes them in.
+func (g *Segments) addRows(ctx context.Context, scorer *trainer.Scorer, sample *dataset.Sample, rows []int) error {
+	pieces, add := slices.Collect(slices.Chunk(rows, probe.PieceRows)), g.Parts(1)[0]
+	scorers := scorer.Team()
+	return parallel.InOrder(ctx, len(pieces), scorers.Threads(), func(ctx context.Context, thread, i int, p *Scored) error {
+		own, err := scorers.Of(thread)
+		if err != nil {
+			return err
+		}
+		p.Batch, p.Lookup = sample.Batch(pieces[i]), new(trainer.Lookup)
+		scores, err := own.Score(ctx, &dataset.Records{Batch: *p.Batch})
+		p.Predictions = append(p.Predictions[:0], scores...)
+		return cmp.Or(err, g.Unknown.Look(p.Batch, p.Lookup))
+	}, func(_ int, p *Scored) error {
+		add(*p)
+		return nil
+	})
 }

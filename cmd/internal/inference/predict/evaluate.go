@@ -16,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/worker/analysis/explain"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // Question is what fathom evaluate asks about a model.
@@ -40,7 +41,6 @@ type asking struct {
 	*Question
 	records *dataset.Split
 	texts   func() ([]string, error, bool)
-	other   []float64
 	decimal string
 }
 
@@ -169,54 +169,38 @@ func (p *Predictions) survey(ctx context.Context, q *Question, records *dataset.
 	return d, nil
 }
 
-// evaluate hands a batch that begins at a row of the split to the evaluation.
-func (p *Predictions) evaluate(ctx context.Context, first int64, predictions []float32, b *dataset.Batch) (err error) {
-	s, a := explain.Scored{Batch: b, Predictions: predictions}, p.asking
-	if a == nil {
-		return p.evaluation.Add(s)
-	}
-	a.other = a.other[:0]
-	if s.Texts, err = a.readTexts(ctx, first, b.N); err == nil && a.Other != nil {
-		err = a.scoreOther(ctx, first, b)
-	}
-	if err != nil {
-		return err
-	}
-	s.Other = a.other
-	return p.evaluation.Add(s)
-}
-
-// readTexts returns the columns of the next n records, and adds their scores to a.other.
-func (a *asking) readTexts(ctx context.Context, first int64, n int) (rows [][]string, err error) {
-	for i := 0; i < n && len(a.By)+len(a.Scores) > 0; i++ {
+// readTexts sets the texts of a piece, and the scores that are among them.
+func (a *asking) readTexts(ctx context.Context, c *piece) error {
+	c.texts, c.other = c.texts[:0], c.other[:0]
+	for at := c.rows.Lo; at < c.rows.Hi && len(a.By)+len(a.Scores) > 0; at++ {
 		row, err, ok := a.texts()
 		if err != nil || !ok {
-			return nil, cmp.Or(err, dataset.ErrChanged)
+			return cmp.Or(err, dataset.ErrChanged)
 		}
 		for k, text := range row[len(a.By):] {
 			score, ok := explain.Number(text, a.decimal)
 			if !ok || !(math.Abs(score) <= math.MaxFloat32) {
-				where, err := a.records.LocateRow(ctx, first+int64(i))
-				return nil, cmp.Or(err, fault.Input(fmt.Errorf("%s: column %q has %.40q, but a comparison needs a finite score for every record", where, a.Scores[k], text)))
+				where, err := a.records.LocateRow(ctx, at)
+				return cmp.Or(err, fault.Input(fmt.Errorf("%s: column %q has %.40q, but a comparison needs a finite score for every record", where, a.Scores[k], text)))
 			}
-			a.other = append(a.other, score)
+			c.other = append(c.other, score)
 		}
-		rows = append(rows, row)
+		c.texts = append(c.texts, row)
 	}
-	return rows, nil
+	return nil
 }
 
-// scoreOther adds the other model's predictions for a batch to a.other. Equal labels show that it has read the same records.
-func (a *asking) scoreOther(ctx context.Context, first int64, b *dataset.Batch) error {
+// scoreOther adds the other model's predictions to a piece. Equal labels show that it has read the same records.
+func (a *asking) scoreOther(ctx context.Context, scorer *trainer.Scorer, c *piece) error {
 	records, _ := a.Other.data.Split(a.Other.split)
-	return a.Other.scorer.Scan(ctx, records, first, first+int64(b.N), func(from int64, predictions []float32, theirs *dataset.Batch) error {
-		lo := int(from - first)
-		if !slices.EqualFunc(b.Truth(lo, lo+theirs.N), theirs.Truth(0, theirs.N), func(x, y float32) bool { return cmp.Compare(x, y) == 0 }) {
-			return fault.Input(errors.New("--against: the two models read different labels: they must predict the same, and if their holdouts differ, " + sameRecords))
-		}
-		for _, x := range predictions {
-			a.other = append(a.other, float64(x))
-		}
-		return nil
-	})
+	if err := scorer.ScoreRows(ctx, records, c.rows, &c.theirs); err != nil {
+		return err
+	}
+	if !slices.EqualFunc(c.Truth(0, c.N), c.theirs.Truth(0, c.theirs.N), func(x, y float32) bool { return cmp.Compare(x, y) == 0 }) {
+		return fault.Input(errors.New("--against: the two models read different labels: they must predict the same, and if their holdouts differ, " + sameRecords))
+	}
+	for _, x := range c.theirs.Predictions {
+		c.other = append(c.other, float64(x))
+	}
+	return nil
 }

@@ -4,17 +4,18 @@ import (
 	"context"
 	"errors"
 
+	"github.com/fathom-train/fathom/internal/ordered"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
-// explaining has the explanations of the records that are being written.
+// explaining explains records side by side.
 type explaining struct {
+	// Explainer names the columns. Each thread gets another, and a scorer.
 	*trainer.Explainer
-	// scorer is its own, because that of the predictions still has these in its buffers.
-	scorer  *trainer.Scorer
-	records *dataset.Raw
-	latest  []trainer.Explanation
+	another    func() *trainer.Explainer
+	explainers []*trainer.Explainer
+	scorers    trainer.Team
 }
 
 // prepareExplanations reads the background.
@@ -30,9 +31,10 @@ func (p *Predictions) prepareExplanations(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	p.explaining = &explaining{Explainer: trainer.NewExplainer(p.head, background)}
-	p.explaining.scorer, err = p.models.Scorer()
-	return err
+	x := &explaining{another: func() *trainer.Explainer { return trainer.NewExplainer(p.head, background) }, scorers: p.scorer.Team()}
+	x.Explainer, x.explainers = x.another(), make([]*trainer.Explainer, x.scorers.Threads())
+	p.explaining = x
+	return nil
 }
 
 func (p *Predictions) readBackground(ctx context.Context) (*dataset.Raw, error) {
@@ -45,15 +47,24 @@ func (p *Predictions) readBackground(ctx context.Context) (*dataset.Raw, error) 
 	return background, errors.Join(err, data.Close())
 }
 
-// explain sets the explanations of record i of a batch of n, which begins at a row of the split.
-func (x *explaining) explain(ctx context.Context, split *dataset.Split, first int64, i, n int) (err error) {
-	if i == 0 {
-		x.records, err = split.Raw(ctx, first, first+int64(n), int64(n))
+// explain sets the explanations of a piece.
+func (x *explaining) explain(ctx context.Context, split *dataset.Split, c *piece) error {
+	records, err := split.Raw(ctx, c.rows.Lo, c.rows.Hi, int64(c.N))
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		x.latest, err = x.Explain(ctx, x.scorer.Score, x.records, i)
-	}
-	return err
+	c.explanations = make([][]trainer.Explanation, c.N)
+	return ordered.Map[struct{}]{Threads: min(c.N, x.scorers.Threads()), Read: ordered.Count[struct{}](c.N), Work: func(ctx context.Context, thread, i int, _ *struct{}) error {
+		scorer, err := x.scorers.Of(thread)
+		if err != nil {
+			return err
+		}
+		if x.explainers[thread] == nil {
+			x.explainers[thread] = x.another()
+		}
+		c.explanations[i], err = x.explainers[thread].Explain(ctx, scorer.Score, records, i)
+		return err
+	}}.Run(ctx)
 }
 
 // numberColumns names the predictions, and behind them their explanations.
@@ -73,16 +84,4 @@ func (p *Predictions) numberColumns() []string {
 		}
 	}
 	return names
-}
-
-// numbers returns the values of numberColumns for the latest record.
-func (p *Predictions) numbers(predictions []float32) []float32 {
-	if p.explaining == nil {
-		return predictions
-	}
-	all := append([]float32{}, predictions...)
-	for _, x := range p.explaining.latest {
-		all = append(append(all, x.Base), x.Contributions...)
-	}
-	return all
 }

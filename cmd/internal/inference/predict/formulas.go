@@ -39,6 +39,14 @@ func (f *Formulas) cells(values []string) []string {
 	return all
 }
 
+// add takes in what another one has found in later values.
+func (f *Formulas) add(later Formulas) {
+	if f.count == 0 {
+		f.first = later.first
+	}
+	f.count += later.count
+}
+
 // Warning tells of the formulas that were written as they are. It is empty if there were none.
 func (f *Formulas) Warning() string {
 	if f.count == 0 {

@@ -1,11 +1,12 @@
 package predict
 
 import (
-	"bytes"
-	"encoding/csv"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
+
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // labelColumns names the labels that are written beside the predictions.
@@ -22,22 +23,38 @@ func (p *Predictions) labelColumns() (names []string) {
 	return names
 }
 
+// record is what is written of one. Only the predictions are always there.
+type record struct {
+	kept                []string
+	predictions, labels []float32
+	explanations        []trainer.Explanation
+}
+
+// numbers returns the values of numberColumns.
+func (r record) numbers() []float32 {
+	all := slices.Clip(r.predictions)
+	for _, x := range r.explanations {
+		all = append(append(all, x.Base), x.Contributions...)
+	}
+	return all
+}
+
 // appendNumber writes the shortest text that reads back as the same float32.
 func appendNumber(b []byte, v float32) []byte { return strconv.AppendFloat(b, float64(v), 'g', -1, 32) }
 
 // appendLine writes a record as CSV. A missing label is an empty cell.
-func (p *Predictions) appendLine(b []byte, kept []string, predictions, labels []float32) []byte {
-	if len(kept) > 0 {
-		b = append(appendCSV(b, p.Formulas.cells(kept)), ',')
+func (p *Predictions) appendLine(b []byte, r record, formulas *Formulas) []byte {
+	if len(r.kept) > 0 {
+		b = append(appendCSV(b, formulas.cells(r.kept)), ',')
 	}
-	for _, v := range predictions {
+	for _, v := range r.numbers() {
 		b = append(appendNumber(b, v), ',')
 	}
-	for k, y := range labels {
+	for k, y := range r.labels {
 		switch classes := p.head.Outputs[k].Classes; {
 		case y != y:
 		case len(classes) > 0:
-			b = appendCSV(b, p.Formulas.cells([]string{classes[int(y)]}))
+			b = appendCSV(b, formulas.cells([]string{classes[int(y)]}))
 		default:
 			b = appendNumber(b, y)
 		}
@@ -47,15 +64,13 @@ func (p *Predictions) appendLine(b []byte, kept []string, predictions, labels []
 }
 
 // appendObject writes a record as JSON. With tasks, the prediction and the label are objects by task.
-func (p *Predictions) appendObject(b []byte, kept []string, predictions, labels []float32) []byte {
-	if p.rows > 1 {
-		b = append(b, ',')
-	}
+func (p *Predictions) appendObject(b []byte, r record) []byte {
+	kept, predictions, labels := r.kept, r.predictions, r.labels
 	if b = append(b, "\n  {"...); len(kept) > 0 {
 		b = append(appendJSON(append(b, `"keep": `...), byName(p.Keep, kept)), ", "...)
 	}
 	if x := p.explaining; x != nil {
-		b = append(appendJSON(append(b, `"explanation": `...), x.JSON(x.latest)), ", "...)
+		b = append(appendJSON(append(b, `"explanation": `...), x.JSON(r.explanations)), ", "...)
 	}
 	if b = append(b, `"prediction": `...); p.head.Plain {
 		if b = appendNumber(b, predictions[0]); len(labels) > 0 && labels[0] == labels[0] {
@@ -95,13 +110,4 @@ func appendJSON(b []byte, v any) []byte {
 		panic(fmt.Sprintf("fathom: BUG: %v", err)) // texts and finite numbers can always be written
 	}
 	return append(b, text...)
-}
-
-// appendCSV appends a record without its line break.
-func appendCSV(dst []byte, values []string) []byte {
-	var b bytes.Buffer
-	w := csv.NewWriter(&b)
-	w.Write(values) // into memory
-	w.Flush()
-	return append(dst, bytes.TrimSuffix(b.Bytes(), []byte("\n"))...)
 }

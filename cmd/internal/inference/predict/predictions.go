@@ -3,7 +3,6 @@ package predict
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -24,7 +23,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/analysis/explain"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -74,7 +72,6 @@ type Predictions struct {
 	worst      []report.Segment
 	rows       int64
 	result     eval.Result
-	line       []byte
 	table      *columnar   // nil for text
 	explaining *explaining // nil without Explain
 }
@@ -172,95 +169,6 @@ func (p *Predictions) Write(ctx context.Context, to *bufio.Writer) (err error) {
 	return to.Flush()
 }
 
-// scoresMemory is how many bytes of scores are held for the metrics. The others wait in a temporary file.
-const scoresMemory = 64 << 20
-
-// score goes over the split in the blocks in which workers evaluate it.
-func (p *Predictions) score(ctx context.Context) (err error) {
-	records, _ := p.data.Split(p.split) // OpenScoring has opened it
-	if err := p.checkNumbers(ctx, records); err != nil {
-		return err
-	}
-	first, end := p.Part.Range(records.Rows())
-	for i := int64(0); i < first && len(p.Keep) > 0; i++ {
-		if p.copier != nil {
-			_, err = p.copier.Next()
-		} else {
-			_, err = p.nextKept()
-		}
-		if err != nil {
-			return err
-		}
-	}
-	blocks := &eval.Collector{Memory: scoresMemory, Create: func() (eval.Scratch, error) { return newfile.Scratch() }, Warn: func(err error) {
-		p.Log.Warn("scores are kept in memory, because their temporary file cannot be written", "error", err)
-	}}
-	for lo, block := first, 0; lo < end; lo, block = lo+job.EvaluationBlockRows, block+1 {
-		acc := &eval.Accumulator{}
-		hi := min(lo+job.EvaluationBlockRows, end)
-		err := p.scorer.Scan(ctx, records, lo, hi, func(first int64, probabilities []float32, b *dataset.Batch) error {
-			if err := p.writeBatch(ctx, records, first, probabilities, b); err != nil {
-				return err
-			}
-			if p.head.Retrieval == nil {
-				p.head.MeasureWeighted(acc, probabilities, b.Truth(0, b.N), b.Samples, b.Groups)
-			}
-			if p.metricsOnly {
-				return nil
-			}
-			if err := p.met.Add(b); err != nil || !p.labelled {
-				return err
-			}
-			return p.evaluate(ctx, first, probabilities, b)
-		})
-		if err == nil && p.head.Retrieval != nil && p.labelled {
-			err = p.measureRanks(ctx, acc, records, lo, hi)
-		}
-		if err != nil {
-			return err
-		}
-		blocks.Add(block, acc)
-	}
-	if p.result, err = p.head.Result(blocks); err != nil {
-		return err
-	}
-	p.worst, err = p.evaluation.Worst(ctx, p.result.Samples)
-	return err
-}
-
-// writeBatch writes the records of a batch that begins at a row of the split, unless they are only measured.
-func (p *Predictions) writeBatch(ctx context.Context, records *dataset.Split, first int64, predictions []float32, b *dataset.Batch) error {
-	if p.to == nil {
-		p.rows += int64(b.N)
-		return nil
-	}
-	for i := range b.N {
-		if p.explaining != nil {
-			if err := p.explaining.explain(ctx, records, first, i, b.N); err != nil {
-				return err
-			}
-		}
-		if err := p.add(predictions[i*p.head.Width:][:p.head.Width], b.Truth(i, i+1)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// measureRanks measures a retrieval model on the records of a block that Trainer.Evaluate takes.
-func (p *Predictions) measureRanks(ctx context.Context, acc *eval.Accumulator, records *dataset.Split, lo, hi int64) error {
-	if p.split == "train" {
-		hi = lo + min(hi-lo, p.data.Rankable(1<<26))
-	}
-	return p.scorer.Scan(ctx, records, lo, hi, func(_ int64, _ []float32, b *dataset.Batch) error {
-		ranks, err := p.scorer.Measured(ctx, b)
-		if err == nil {
-			p.head.MeasureWeighted(acc, ranks, b.Truth(0, b.N), b.Samples, nil)
-		}
-		return err
-	})
-}
-
 func (p *Predictions) typed() bool { return p.Format == "parquet" || p.Format == "arrow" }
 
 func (p *Predictions) begin() (err error) {
@@ -273,42 +181,8 @@ func (p *Predictions) begin() (err error) {
 		p.table, err = newColumnar(p.to, p.Format, names, len(p.numberColumns()), p.copier, p.head)
 		return err
 	}
-	p.line = appendCSV(p.line[:0], p.Formulas.cells(names))
-	p.to.Write(append(p.line, '\n')) // Flush tells its error
+	p.to.Write(append(appendCSV(nil, p.Formulas.cells(names)), '\n')) // Flush tells its error
 	return nil
-}
-
-// nextKept returns the columns to keep of the next record, for output as text.
-func (p *Predictions) nextKept() ([]string, error) {
-	if len(p.Keep) == 0 || p.copier != nil {
-		return nil, nil
-	}
-	values, err, ok := p.kept()
-	if err != nil || !ok {
-		return nil, cmp.Or(err, errors.New("the columns to keep have fewer records than the data"))
-	}
-	return values, nil
-}
-
-// add writes one record.
-func (p *Predictions) add(predictions, labels []float32) error {
-	kept, err := p.nextKept()
-	if err != nil {
-		return err
-	}
-	if !p.labelled {
-		labels = nil
-	}
-	switch p.rows++; {
-	case p.table != nil:
-		return p.table.add(p.numbers(predictions), labels)
-	case p.Format == "json":
-		p.line = p.appendObject(p.line[:0], kept, predictions, labels)
-	default:
-		p.line = p.appendLine(p.line[:0], kept, p.numbers(predictions), labels)
-	}
-	_, err = p.to.Write(p.line)
-	return err
 }
 
 // predictionsEnd is what follows the records in JSON.

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"math"
@@ -52,23 +51,24 @@ func (r *Retrieval) itemColumn(ctx context.Context) ([]string, error) {
 	return append(has, names...)[:1], err
 }
 
-// retrieve finds the items of some records.
-func (r *Retrieval) retrieve(ctx context.Context, own []string, rows [][]string, query engine.Query) (all []listed, err error) {
-	all, read := make([]listed, len(rows)), own
+// retrieve sets the lists of some records.
+func (r *Retrieval) retrieve(ctx context.Context, own []string, c *retrieved, query engine.Query) (err error) {
+	c.lists = make([]listed, len(c.rows))
+	all, rows, read := c.lists, c.rows, own
 	if r.Similar {
 		for i, row := range rows {
 			if all[i].hits, err = r.Model.Similar(ctx, r.cell(row, own[0]), query); err != nil {
-				return nil, err
+				return err
 			}
 		}
-		return all, nil
+		return nil
 	}
 	if r.Model.Data.Events != nil {
 		read = nil
 	}
-	return all, r.ask(r.Model, read, rows, func(q *engine.Request) (err error) {
+	return r.ask(r.Model, read, rows, func(q *engine.Request) (err error) {
 		for i := 0; i < len(rows) && r.Model.Data.Events != nil; i++ {
-			if all[i].user, err = r.addUser(q, own, rows[i]); err != nil {
+			if all[i].user, err = r.addUser(q, own, rows[i], &c.strangers); err != nil {
 				return &dataset.RecordError{Record: i, Msg: err.Error()}
 			}
 		}
@@ -83,7 +83,7 @@ func (r *Retrieval) retrieve(ctx context.Context, own []string, rows [][]string,
 		hits, err := q.Recommend(ctx, query)
 		for i := range hits {
 			if all[i].hits = hits[i]; q.Stranger(i) {
-				r.Unmatched++
+				c.unmatched++
 			}
 		}
 		return err
@@ -112,7 +112,7 @@ func (r *Retrieval) rank(ctx context.Context, rows [][]string, i int, u *engine.
 	return hits, err
 }
 
-func (r *Retrieval) addUser(q *engine.Request, own, row []string) (*engine.User, error) {
+func (r *Retrieval) addUser(q *engine.Request, own, row []string, strangers *int64) (*engine.User, error) {
 	u, err := r.Model.UserOf(func(name string) ([]string, bool, error) {
 		if !slices.Contains(own, name) || r.cell(row, name) == "" {
 			return nil, false, nil
@@ -126,13 +126,13 @@ func (r *Retrieval) addUser(q *engine.Request, own, row []string) (*engine.User,
 		return nil, err
 	}
 	if err = q.AddUser(u); len(u.Unknown) == len(u.Items) && (len(u.Items) > 0 || !u.Whole && !u.Known) {
-		r.Strangers++
+		*strangers++
 	}
 	return u, err
 }
 
-// eachList calls f with the list of each record. The record also has more columns.
-func (r *Retrieval) eachList(ctx context.Context, query engine.Query, more []string, f func(row []string, l listed) error) error {
+// eachList is each for records that have got their lists before format sees them. They also have more columns.
+func (r *Retrieval) eachList(ctx context.Context, query engine.Query, more []string, format, take func(*retrieved) error) error {
 	columns := r.userColumns
 	if r.Similar {
 		columns = r.itemColumn
@@ -141,52 +141,54 @@ func (r *Retrieval) eachList(ctx context.Context, query engine.Query, more []str
 	if err != nil {
 		return err
 	}
-	return r.each(ctx, slices.Concat(own, r.rankerColumns(), more), func(rows [][]string) error {
-		all, err := r.retrieve(ctx, own, rows, query)
-		for i := 0; i < len(rows) && err == nil; i++ {
-			r.Records++
-			err = f(rows[i], all[i])
+	return r.each(ctx, slices.Concat(own, r.rankerColumns(), more), func(ctx context.Context, c *retrieved) error {
+		if err := r.retrieve(ctx, own, c, query); err != nil {
+			return err
 		}
-		return err
-	})
+		return format(c)
+	}, take)
 }
 
 // WriteItems writes the best items for each record: in CSV one line for each item, and in JSON one for each record.
 func (r *Retrieval) WriteItems(ctx context.Context, to *bufio.Writer, query engine.Query) error {
-	w, head := csv.NewWriter(to), slices.Concat([]string{recordColumn}, r.Formulas.cells(r.Keep), []string{"rank", "recommended", "score"})
+	head := slices.Concat([]string{recordColumn}, r.Formulas.cells(r.Keep), []string{"rank", "recommended", "score"})
 	if r.Model.Data.Events != nil && !r.Similar {
 		head = append(head, "known_user")
 	}
 	if r.Format == "csv" {
-		w.Write(head) // Flush tells its error
+		to.Write(append(appendCSV(nil, head), '\n')) // Flush tells its error
 	}
-	err := r.eachList(ctx, query, nil, func(row []string, l listed) error { return r.writeItems(to, w, r.kept(row), l) })
+	err := r.eachList(ctx, query, nil, func(c *retrieved) error {
+		for i, l := range c.lists {
+			r.formatItems(&c.output, c.first+int64(i)+1, r.kept(c.rows[i]), l)
+		}
+		return nil
+	}, func(c *retrieved) error { return c.writeText(to, &r.Formulas) })
 	if err != nil {
 		return err
 	}
-	w.Flush()
-	return cmp.Or(w.Error(), to.Flush())
+	return to.Flush()
 }
 
-func (r *Retrieval) writeItems(to *bufio.Writer, w *csv.Writer, kept []string, l listed) (err error) {
+// formatItems adds the list of a record to the output.
+func (r *Retrieval) formatItems(o *output, record int64, kept []string, l listed) {
 	items, known, last := r.Model.Catalog.Named(l.hits), (*bool)(nil), []string(nil)
 	if l.user != nil {
 		known, last = &l.user.Known, []string{strconv.FormatBool(l.user.Known)}
 	}
 	if r.Format == "json" {
-		_, err = to.Write(append(appendJSON(nil, struct {
+		o.text = append(appendJSON(o.text, struct {
 			Record int64             `json:"record"`
 			Keep   map[string]string `json:"keep,omitempty"`
 			Items  []engine.Item     `json:"items"`
 			Known  *bool             `json:"known_user,omitempty"`
-		}{r.Records, byName(r.Keep, kept), items, known}), '\n'))
-		return err
+		}{record, byName(r.Keep, kept), items, known}), '\n')
+		return
 	}
-	line := append([]string{fmt.Sprint(r.Records)}, r.Formulas.cells(kept)...)
-	for i := 0; i < len(items) && err == nil; i++ {
-		err = w.Write(append(append(line, strconv.Itoa(i+1), r.Formulas.cell(items[i].Item), string(appendNumber(nil, items[i].Score))), last...))
+	line := append([]string{fmt.Sprint(record)}, o.formulas.cells(kept)...)
+	for i, item := range items {
+		o.text = append(appendCSV(o.text, append(append(line, strconv.Itoa(i+1), o.formulas.cell(item.Item), string(appendNumber(nil, item.Score))), last...)), '\n')
 	}
-	return err
 }
 
 // WriteRecall writes how well the lists find the item of each record, before the ranker and after it.
@@ -205,7 +207,7 @@ func (r *Retrieval) WriteRecall(ctx context.Context, to *bufio.Writer, query eng
 	if err != nil {
 		return err
 	}
-	err = r.eachList(ctx, query, item, func(row []string, l listed) error {
+	measure := func(row []string, l listed) {
 		if r.Ranker == nil {
 			l.retrieved = l.hits
 		}
@@ -214,6 +216,11 @@ func (r *Retrieval) WriteRecall(ctx context.Context, to *bufio.Writer, query eng
 			if s, at := &stages[i], slices.IndexFunc(hits, func(h engine.Hit) bool { return h.Item == right }); listed && at >= 0 && at < s.K {
 				s.Recall, s.NDCG = s.Recall+1, s.NDCG+math.Ln2/kernel.Ln(float64(at+2))
 			}
+		}
+	}
+	err = r.eachList(ctx, query, item, func(*retrieved) error { return nil }, func(c *retrieved) error {
+		for i, l := range c.lists {
+			measure(c.rows[i], l)
 		}
 		return nil
 	})

@@ -6,9 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"iter"
+	"runtime"
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/internal/ordered"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
@@ -38,24 +42,56 @@ type Retrieval struct {
 // retrievedRows is how many records share a pass over the catalog.
 const retrievedRows = 256
 
-// each calls f with some records at a time, which have at least the given columns and those to keep.
-func (r *Retrieval) each(ctx context.Context, columns []string, f func(rows [][]string) error) error {
+// threadsMax bounds the pieces of recommend and embed that are computed at once, and so their memory.
+const threadsMax = 32
+
+func threads() int { return min(runtime.GOMAXPROCS(0), threadsMax) }
+
+// retrieved is some records on their way from the files to the output.
+type retrieved struct {
+	// first is the number of the records before them. strangers and unmatched are their part of the counts of Retrieval.
+	first, strangers, unmatched int64
+	rows                        [][]string
+	lists                       []listed
+	output
+}
+
+// each calls work side by side with some records at a time, and then take in their order. They have at least the given columns and
+// those to keep.
+func (r *Retrieval) each(ctx context.Context, columns []string, work func(context.Context, *retrieved) error, take func(*retrieved) error) error {
 	if r.columns = slices.Compact(slices.Sorted(slices.Values(slices.Concat(columns, r.Keep)))); len(r.columns) == 0 {
 		return fault.Input(errors.New("the model reads no column of the user: name one with --keep"))
 	}
-	var rows [][]string
-	for row, err := range dataset.Texts(ctx, r.Data, r.columns) {
-		if rows = append(rows, slices.Clone(row)); err == nil && len(rows) == retrievedRows {
-			err, rows = cmp.Or(ctx.Err(), f(rows)), rows[:0]
+	next, stop := iter.Pull2(dataset.Texts(ctx, r.Data, r.columns))
+	defer stop()
+	before, escape := r.Records, r.Formulas.Escape
+	read := func(i int, c *retrieved) error {
+		c.first, c.strangers, c.unmatched, c.rows = before+int64(i)*retrievedRows, 0, 0, c.rows[:0]
+		c.reset(escape)
+		for len(c.rows) < retrievedRows {
+			row, err, ok := next()
+			if err != nil {
+				return err
+			}
+			if !ok {
+				break
+			}
+			c.rows = append(c.rows, slices.Clone(row))
 		}
-		if err != nil {
-			return r.located(err)
+		if len(c.rows) == 0 {
+			return io.EOF
 		}
-	}
-	if len(rows) == 0 {
 		return nil
 	}
-	return r.located(f(rows))
+	count := func(_ int, c *retrieved) error {
+		r.Records += int64(len(c.rows))
+		r.Strangers += c.strangers
+		r.Unmatched += c.unmatched
+		return take(c)
+	}
+	m := ordered.Map[retrieved]{Threads: threads(), Read: read, Stages: []func(int, *retrieved) error{count}}
+	m.Work = func(ctx context.Context, _, _ int, c *retrieved) error { return work(ctx, c) }
+	return r.located(m.Run(ctx))
 }
 
 // located numbers the record of an error from the beginning of the files.
@@ -95,26 +131,28 @@ func (r *Retrieval) WriteVectors(ctx context.Context, to *bufio.Writer, item boo
 	if item {
 		at, r.Keep = width, append(r.Keep, d.Fields[d.ItemID()].Column)
 	}
-	var w vectorWriter
+	w := &vectorFile{to: to, format: r.Format, id: append(r.Keep, recordColumn)[0], formulas: &r.Formulas}
 	if typed {
-		w, err = newKeptVectors(ctx, to, r.Data, r.Keep[0], width)
+		w.arrow, err = newKeptVectors(ctx, to, r.Data, r.Keep[0], width)
 	} else {
-		w, err = newVectorWriter(to, r.Format, append(r.Keep, recordColumn)[0], width, &r.Formulas)
+		err = w.begin(width)
 	}
 	if err != nil {
 		return err
 	}
-	err = r.each(ctx, d.TowerColumns(item), func(rows [][]string) error {
-		write := func(vectors []float32) (err error) {
-			for i := 0; i < len(rows) && err == nil; i++ {
-				r.Records++
-				err = w.Add(append(r.kept(rows[i]), fmt.Sprint(r.Records))[0], vectors[2*i*width+at:][:width])
+	err = r.each(ctx, d.TowerColumns(item), func(ctx context.Context, c *retrieved) error {
+		add := func(vectors []float32) error {
+			for i, row := range c.rows {
+				id := append(r.kept(row), fmt.Sprint(c.first+int64(i)+1))[0]
+				if err := w.add(&c.output, id, vectors[2*i*width+at:][:width]); err != nil {
+					return err
+				}
 			}
-			return err
+			return nil
 		}
-		return r.ask(r.Model, d.TowerColumns(item), rows, func(q *engine.Request) error { return q.Towers(ctx, write) })
-	})
-	return cmp.Or(err, w.Close(), to.Flush())
+		return r.ask(r.Model, d.TowerColumns(item), c.rows, func(q *engine.Request) error { return q.Towers(ctx, add) })
+	}, func(c *retrieved) error { return w.write(&c.output) })
+	return cmp.Or(err, w.close())
 }
 
 func (r *Retrieval) kept(row []string) (values []string) {

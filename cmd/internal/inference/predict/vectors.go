@@ -2,19 +2,20 @@ package predict
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/csv"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"log/slog"
 	"slices"
-	"strconv"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/internal/ordered"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -79,7 +80,8 @@ func NewVectors(ctx context.Context, of *export.Artifact, j *job.Job, d job.Data
 	return v, nil
 }
 
-// Turn makes Write write vectors that turn was applied to, which are as wide as the model has them.
+// Turn makes Write write vectors that turn was applied to, which are as wide as the model has them. Several goroutines
+// call it at once.
 func (v *Vectors) Turn(width int, turn func(vector []float32)) error {
 	v.width = v.plan.Columns[v.column].Width
 	if width != v.width {
@@ -95,36 +97,39 @@ func (v *Vectors) Close() error { return v.data.Close() }
 // Write writes a line or, as arrow, a row for every record whose value the model knows, in the order
 // of the files.
 func (v *Vectors) Write(ctx context.Context, to *bufio.Writer, format string) error {
-	w, err := newVectorWriter(to, format, v.field, v.width, &v.Formulas)
-	if err != nil {
+	w := &vectorFile{to: to, format: format, id: v.field, formulas: &v.Formulas}
+	if err := w.begin(v.width); err != nil {
 		return err
 	}
 	width := v.plan.Columns[v.column].Width
-	err = v.each(ctx, func(b *dataset.Batch, ids []string) error {
-		vectors, known, err := v.gather(ctx, b)
+	err := v.each(ctx, func(ctx context.Context, c *embedded) error {
+		vectors, known, err := v.gather(ctx, &c.Batch)
 		if err != nil {
 			return err
 		}
 		for i, has := range known {
 			if !has {
-				v.Unknown++
 				continue
 			}
-			v.Known++
+			c.found = append(c.found, c.values[i])
 			vector := vectors[i*width:][:v.width]
 			if v.turn != nil {
 				v.turn(vector)
 			}
-			if err := w.Add(ids[i], vector); err != nil {
+			if err := w.add(&c.output, c.values[i], vector); err != nil {
 				return err
 			}
 		}
 		return nil
+	}, func(c *embedded) error {
+		v.Known += int64(len(c.found))
+		v.Unknown += int64(c.N - len(c.found))
+		return w.write(&c.output)
 	})
 	if err != nil {
 		return err
 	}
-	return errors.Join(w.Close(), to.Flush())
+	return w.close()
 }
 
 // WriteGone writes, as CSV, the values that an earlier model knows and this one does not, once each:
@@ -135,21 +140,29 @@ func (v *Vectors) WriteGone(ctx context.Context, to *bufio.Writer, before *Vecto
 		return 0, err
 	}
 	gone := map[string]bool{}
-	err := v.each(ctx, func(b *dataset.Batch, ids []string) error {
-		_, had, err := before.gather(ctx, b)
+	err := v.each(ctx, func(ctx context.Context, c *embedded) error {
+		_, had, err := before.gather(ctx, &c.Batch)
 		if err != nil {
 			return err
 		}
-		_, has, err := v.gather(ctx, b)
+		_, has, err := v.gather(ctx, &c.Batch)
 		if err != nil {
 			return err
 		}
-		for i, id := range ids {
-			if had[i] && !has[i] && !gone[id] {
-				gone[id] = true
-				if err := w.Write([]string{v.Formulas.cell(id)}); err != nil {
-					return err
-				}
+		for i, id := range c.values {
+			if had[i] && !has[i] {
+				c.found = append(c.found, id)
+			}
+		}
+		return nil
+	}, func(c *embedded) error {
+		for _, id := range c.found {
+			if gone[id] {
+				continue
+			}
+			gone[id] = true
+			if err := w.Write([]string{v.Formulas.cell(id)}); err != nil {
+				return err
 			}
 		}
 		return nil
@@ -158,30 +171,45 @@ func (v *Vectors) WriteGone(ctx context.Context, to *bufio.Writer, before *Vecto
 	return len(gone), errors.Join(err, w.Error(), to.Flush())
 }
 
-// each calls f for all records, some at a time, with the texts of their values.
-func (v *Vectors) each(ctx context.Context, f func(b *dataset.Batch, ids []string) error) error {
+// embedded is some records on their way from the files to the output.
+type embedded struct {
+	dataset.Batch
+	// values are the texts of the records, and found those that are to be written.
+	values, found []string
+	output
+}
+
+// embeddedRows is how many records are looked up at a time.
+const embeddedRows = 8192
+
+// each calls work side by side for all records, some at a time, and then take in their order.
+func (v *Vectors) each(ctx context.Context, work func(context.Context, *embedded) error, take func(*embedded) error) error {
 	next, stop := iter.Pull2(dataset.Texts(ctx, v.source, []string{v.reads}))
 	defer stop()
 	records, _ := v.data.Split("test") // OpenScoring has opened it
-	var b dataset.Batch
-	var ids []string
-	for lo := int64(0); lo < records.Rows(); lo += job.EvaluationBlockRows {
-		if err := records.Read(ctx, &b, lo, min(lo+job.EvaluationBlockRows, records.Rows())); err != nil {
-			return err
+	escape := v.Formulas.Escape
+	return ordered.Map[embedded]{Threads: threads(), Read: func(i int, c *embedded) error {
+		left := records.Rows() - int64(i)*embeddedRows
+		if left <= 0 {
+			return io.EOF
 		}
-		ids = ids[:0]
-		for range b.N {
+		c.values, c.found = c.values[:0], c.found[:0]
+		c.reset(escape)
+		for range min(left, embeddedRows) {
 			text, err, ok := next()
 			if err != nil || !ok {
-				return errors.Join(err, ctx.Err())
+				return cmp.Or(err, ctx.Err(), dataset.ErrChanged)
 			}
-			ids = append(ids, text[0])
+			c.values = append(c.values, text[0])
 		}
-		if err := f(&b, ids); err != nil {
+		return nil
+	}, Work: func(ctx context.Context, _, i int, c *embedded) error {
+		lo := int64(i) * embeddedRows
+		if err := records.Read(ctx, &c.Batch, lo, lo+int64(len(c.values))); err != nil {
 			return err
 		}
-	}
-	return nil
+		return work(ctx, c)
+	}, Stages: []func(int, *embedded) error{func(_ int, c *embedded) error { return take(c) }}}.Run(ctx)
 }
 
 // gather returns the vectors [n, width] of a batch, and of which records the value has a row.
@@ -212,83 +240,3 @@ func (v *Vectors) gather(ctx context.Context, b *dataset.Batch) (vectors []float
 	}
 	return probe.Columns(&v.plan, samples, tables)[v.column], known, nil
 }
-
-// vectorWriter writes an id with its vector.
-type vectorWriter interface {
-	Add(id string, vector []float32) error
-	Close() error
-}
-
-func newVectorWriter(to *bufio.Writer, format, id string, width int, formulas *Formulas) (vectorWriter, error) {
-	switch format {
-	case "arrow":
-		return export.NewVectors(to, id, width)
-	case "json":
-		return jsonVectors{json.NewEncoder(to), id}, nil
-	}
-	w := csvVectors{csv.NewWriter(to), formulas}
-	header := []string{id}
-	for i := range width {
-		header = append(header, "v"+strconv.Itoa(i))
-	}
-	return w, w.Write(header)
-}
-
-// keptVectors is an Arrow file with a vector for every record. It takes the ids from the data, so that they keep their type.
-type keptVectors struct {
-	file *export.Vectors
-	ids  *dataset.Copier
-}
-
-func newKeptVectors(ctx context.Context, to *bufio.Writer, d job.Data, id string, width int) (w keptVectors, err error) {
-	if w.ids, err = dataset.NewCopier(ctx, d, []string{id}); err != nil {
-		return w, err
-	}
-	if w.file, err = export.NewTypedVectors(to, w.ids.Fields[0], width); err != nil {
-		w.ids.Close()
-	}
-	return w, err
-}
-
-func (w keptVectors) Add(_ string, vector []float32) error {
-	if _, err := w.ids.Next(w.file.IDs()); err != nil {
-		return err
-	}
-	return w.file.AddVector(vector)
-}
-
-func (w keptVectors) Close() error {
-	w.ids.Close()
-	return w.file.Close()
-}
-
-// csvVectors has a column for every dimension.
-type csvVectors struct {
-	*csv.Writer
-	formulas *Formulas
-}
-
-func (w csvVectors) Add(id string, vector []float32) error {
-	row := []string{w.formulas.cell(id)}
-	for _, x := range vector {
-		row = append(row, strconv.FormatFloat(float64(x), 'g', -1, 32))
-	}
-	return w.Write(row)
-}
-
-func (w csvVectors) Close() error {
-	w.Flush()
-	return w.Error()
-}
-
-// jsonVectors has an object on every line.
-type jsonVectors struct {
-	*json.Encoder
-	field string
-}
-
-func (w jsonVectors) Add(id string, vector []float32) error {
-	return w.Encode(map[string]any{w.field: id, "vector": vector})
-}
-
-func (jsonVectors) Close() error { return nil }
