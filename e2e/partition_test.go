@@ -8,10 +8,10 @@ import (
 	"net"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/e2e/internal/hold"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/proto"
@@ -173,28 +173,18 @@ func TestEtcdMembersAndPartitions(t *testing.T) {
 		proxies = append(proxies, p)
 		start(t, nil, "ps", "--name", name, "--listen", at, "--advertise", p.address(), "--data-dir", t.TempDir(), "--coordinator", address, "--credentials", issue("ps", name))
 	}
-	var workers []*fathomRun
+	gate := hold.New(t, t.TempDir())
+	gate.StopAfter(5)
 	for _, name := range []string{"worker-0", "worker-1"} {
-		workers = append(workers, start(t, nil, "worker", "--name", name, "--coordinator", address, "--credentials", issue("worker", name)))
-	}
-	signal := func(s syscall.Signal) {
-		t.Helper()
-		for _, w := range workers {
-			if err := w.Cmd.Process.Signal(s); err != nil {
-				t.Fatal(err)
-			}
-		}
+		start(t, []string{hold.Variable + "=" + gate.Dir()}, "worker", "--name", name, "--coordinator", address, "--credentials", issue("worker", name))
 	}
 	me := issue("admin", "me")
 	at := []string{"--coordinator", address, "--credentials", me}
-	// past waits for a step and leaves the workers held, so that the job cannot end
-	// before the fault that follows.
+	// past waits for a step. The gate holds the workers there, so that the job cannot end before the fault that follows.
 	past := func(step uint64) {
 		t.Helper()
 		var last *proto.JobStatus
-		for end := time.Now().Add(limit); time.Now().Before(end); {
-			signal(syscall.SIGSTOP)
-			began := time.Now()
+		for end := time.Now().Add(limit); time.Now().Before(end); <-time.After(20 * time.Millisecond) {
 			s, err := statusAt(t.Context(), address, me)
 			if err == nil { // a coordinator leads
 				last = s
@@ -202,8 +192,6 @@ func TestEtcdMembersAndPartitions(t *testing.T) {
 			if s.GetStep() >= step {
 				return
 			}
-			signal(syscall.SIGCONT)
-			<-time.After(max(20*time.Millisecond, time.Since(began))) // in which they work, also when all takes long
 		}
 		t.Fatalf("not past step %d: %v", step, last)
 	}
@@ -214,7 +202,7 @@ func TestEtcdMembersAndPartitions(t *testing.T) {
 	if err := etcd[0].Cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	signal(syscall.SIGCONT)
+	gate.StopAfter(25)
 	<-time.After(3 * time.Second) // the length of the fault
 	proxies[0].heal()
 	past(25)
@@ -227,7 +215,7 @@ func TestEtcdMembersAndPartitions(t *testing.T) {
 	for _, p := range proxies {
 		p.part()
 	}
-	signal(syscall.SIGCONT)
+	gate.StopAfter(45)
 	<-time.After(3 * time.Second)
 	for _, p := range proxies {
 		p.heal()
@@ -238,7 +226,7 @@ func TestEtcdMembersAndPartitions(t *testing.T) {
 	for _, p := range proxies {
 		p.reset()
 	}
-	signal(syscall.SIGCONT)
+	gate.Open()
 	out, _ := cli(t, 0, append([]string{"watch", "small", "-o", "json"}, at...)...)
 	var got result
 	if err := json.Unmarshal([]byte(out), &got); err != nil {

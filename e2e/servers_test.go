@@ -148,6 +148,7 @@ func TestWorkersShareTheProcessorsThatAreAllowed(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	r := start(t, []string{"GOMAXPROCS=6"}, "run", writeFile(t, "job.yaml", smallJob))
+	r.Gate.StopAfter(0)
 	if got := r.Child("worker").Flag("--threads"); got != "3" {
 		t.Errorf("each of 2 workers has %s threads of 6", got)
 	}

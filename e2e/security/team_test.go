@@ -10,10 +10,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/e2e/internal/hold"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
@@ -25,13 +25,14 @@ type team struct {
 	// processes are all that have run, and roles the flags of each node.
 	processes []*process.Process
 	roles     map[string][]string
+	gate      *hold.Gate
 }
 
 func (c *team) at(name string) string { return filepath.Join(c.dir, name) }
 
 func newTeam(t *testing.T) *team {
 	host, next := process.Loopback(t)
-	c := &team{T: t, dir: t.TempDir(), address: next()}
+	c := &team{T: t, dir: t.TempDir(), address: next(), gate: hold.New(t, t.TempDir())}
 	c.roles = map[string][]string{
 		"coordinator": {"--listen", c.address, "--embedded-etcd", c.at("etcd"), "--checkpoint-dir", c.at("kept"),
 			"--allow-data", c.at("data"), "--allow-stores", c.at("models")},
@@ -51,7 +52,9 @@ func newTeam(t *testing.T) *team {
 }
 
 func (c *team) start(role string) {
-	c.processes = append(c.processes, process.Start(c.T, exec.Command(process.Binary(c.T), append([]string{role}, c.roles[role]...)...)))
+	cmd := exec.Command(process.Binary(c.T), append([]string{role}, c.roles[role]...)...)
+	cmd.Env = append(cmd.Environ(), hold.Variable+"="+c.gate.Dir())
+	c.processes = append(c.processes, process.Start(c.T, cmd))
 }
 
 // by runs a command as a person, and returns all that it has printed.
@@ -95,13 +98,14 @@ func (c *team) says(text, want string) {
 	}
 }
 
-// awaitStatus waits until the status of one of Ann's jobs has some words.
-func (c *team) awaitStatus(name, words string) {
+// awaitStatus waits until the status of one of Ann's jobs has some words, and calls meanwhile after each look in vain.
+func (c *team) awaitStatus(name, words string, meanwhile func()) {
 	c.Helper()
 	for end := time.Now().Add(limit); !strings.Contains(c.by("ann", 0, "status", name, "-o", "json"), words); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			c.Fatalf("job %s has never said %q", name, words)
 		}
+		meanwhile()
 	}
 }
 
@@ -176,16 +180,15 @@ func (c *team) followsNoLink(store string) {
 // searchesBesideTheNextJob holds the worker during a budget's search. Bob's job must begin meanwhile, and a new coordinator must end both.
 func (c *team) searchesBesideTheNextJob() {
 	job := c.job("small", true)
+	c.gate.Tick()
 	c.by("ann", 0, "submit", job, "--budget", "auto")
-	c.awaitStatus("small", "search")
-	worker := c.processes[2].Child()
-	process.Signal(c.T, syscall.SIGSTOP, worker)
+	c.awaitStatus("small", "search", c.gate.Tick)
 	c.by("bob", 0, "submit", c.job("next", true))
-	c.awaitStatus("bob/next", `"starting"`)
+	c.awaitStatus("bob/next", `"starting"`, func() {})
 	c.must(c.processes[0].Cmd.Process.Kill())
 	c.processes[0].Wait(limit)
 	c.start("coordinator")
-	process.Signal(c.T, syscall.SIGCONT, worker)
+	c.gate.Open()
 	c.by("bob", 0, "watch", "next")
 	result := func() (r struct {
 		Hash     string `json:"model_hash"`

@@ -263,7 +263,7 @@ var layers = map[string][]string{
 	// process is what all tests of real processes share.
 	"e2e/browser":    {"e2e/process", "proto"},
 	"e2e/process":    {"e2e/internal/hold", "e2e/internal/tier", "cmd/cli", "proto", "proto/identity"},
-	"e2e":            {"e2e/internal/tier", "worker/scoring", "proto", "proto/identity", "e2e/process"},
+	"e2e":            {"e2e/internal/hold", "e2e/internal/tier", "worker/scoring", "proto", "proto/identity", "e2e/process"},
 	"e2e/kubernetes": {"e2e/process", "ps/bucket"},
 	"e2e/pods":       {"e2e/internal/hold", "e2e/internal/tier", "proto", "proto/identity", "e2e/process"},
 	// stores has the tests against emulators of the object stores.
@@ -272,7 +272,7 @@ var layers = map[string][]string{
 	"e2e/internal/arm64":   {"e2e/internal/drawn", "e2e/process"},
 	"e2e/internal/manual":  {"e2e/internal/tier", "e2e/process"},
 	"e2e/search":           {}, // has nothing any more
-	"e2e/security":         {"e2e/internal/tier", "proto", "proto/identity", "e2e/process"},
+	"e2e/security":         {"e2e/internal/hold", "e2e/internal/tier", "proto", "proto/identity", "e2e/process"},
 	"e2e/scale":            {"e2e/internal/tier", "coordinator/job", "e2e/process"},
 	"e2e/serving":          {"e2e/internal/tier", "proto", "e2e/process", "ps/export"},
 	"e2e/internal/api":     {},
