@@ -15,6 +15,20 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/columnstest"
 )
 
+// oneEncoder is Arrow's codec for zstd with its shared encoder. Otherwise Arrow makes a new one for each page and
+// processor, which takes gigabytes on a large machine.
+type oneEncoder struct{ compress.Codec }
+
+func (c oneEncoder) EncodeLevel(dst, src []byte, _ int) []byte { return c.Encode(dst, src) }
+
+func init() {
+	codec, err := compress.GetCodec(compress.Codecs.Zstd)
+	if err != nil {
+		panic(err)
+	}
+	compress.RegisterCodec(compress.Codecs.Zstd, oneEncoder{codec})
+}
+
 func writeSample(t testing.TB, rec arrow.Record, group int64, opts ...pq.WriterProperty) []byte {
 	t.Helper()
 	var out bytes.Buffer
