@@ -6,11 +6,13 @@ help:
 # debuggers, the first build is quicker. Stack traces and profiles keep their names. With GOGC, the compiler collects less often.
 flags := -trimpath -gcflags=all=-dwarf=false
 lean := -tags=s3only,nooperator
-compile := CGO_ENABLED=0 GOGC=400 go build $(flags) -ldflags=-s
+# Two packages are at work for every processor, because some tests wait for timers. Building one can take 2 GB, so 8 is the most.
+packages = -p $$(getconf _NPROCESSORS_ONLN | awk '{ print ($$1 < 4 ? 2 * $$1 : 8) }')
+compile = CGO_ENABLED=0 GOGC=400 go build $(packages) $(flags) -ldflags=-s
 # Some tests call Go themselves, so they get the flags through the environment.
 testing := CGO_ENABLED=0 GOGC=400 GOFLAGS='$(flags) $(lean)'
-# Some packages wait for timers, so two are tested at once for every processor.
-parallel = -p $$((2 * $$(getconf _NPROCESSORS_ONLN)))
+# By default, a package would run a test for every processor at once, and each may train a model or start a cluster.
+parallel = $(packages) -parallel 4
 
 build: ## build the static binary bin/fathom, without the operator and the clients of Google Cloud Storage and Azure
 	$(compile) $(lean) -o bin/fathom ./cmd/fathom
