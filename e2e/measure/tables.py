@@ -4,8 +4,6 @@ import re
 from collections.abc import Callable
 from statistics import mean
 
-import cluster
-from figures import FIGURES
 from programs import Result
 from suite import GROUPS, HELD_OUT, TUNING, DataSet
 
@@ -63,12 +61,13 @@ def figure(stored: Result) -> str:
         return format(value, "," if isinstance(value, int) else ".4f" if re.search("AUC|NDCG|recall|error", column) else ".2f")
 
     described = [column for column in ("training", "command") if column in stored["rows"][0]]
-    first, *numbers = (column for column in stored["rows"][0] if column not in (*described, "curve"))
+    first, *numbers = (column for column in stored["rows"][0] if column not in (*described, "curve") and "reference" not in column)
     texts = [first, *described]
     columns = texts + numbers
     table = _markdown([columns, *([cell(column, row[column]) for column in columns] for row in stored["rows"])], len(texts))
     runs = {None: "", 1: " Each row is a single run."}.get(stored.get("rounds"), " Each row is the median of {rounds} runs.")
-    return table + ("\nMeasured at commit {commit}, on {cores} cores ({processor}, {simd})." + runs + "\n").format_map(stored)
+    cores = "one core" if stored["cores"] == 1 else "{cores} cores"
+    return table + ("\nMeasured at commit {commit}, on " + cores + " ({processor}, {simd})." + runs + "\n").format_map(stored)
 
 
 def _leads(sets: list[DataSet], results: list[Result], peer: str) -> list[float]:
@@ -88,63 +87,82 @@ def _wins(results: list[Result]) -> str:
     return _markdown(rows, 1)
 
 
+def _races(figures: list[Result]) -> str:
+    """Return the README's comparison with PyTorch, which has all races with equal work."""
+    stored = {one["table"]: one for one in figures}
+    table = [["data set", "processor", "AUC, fathom", "AUC, PyTorch", "CPU seconds, fathom", "CPU seconds, PyTorch"]]
+    for name, title in {
+        "movielens": "MovieLens 1M",
+        "million": "1 million generated clicks",
+        "tail": "1 million with long-tailed ids",
+        "five_million": "5 million with long-tailed ids",
+    }.items():
+        rows = stored[name]["rows"]
+        ours = next(row for row in rows if row["training"] == "unedited")
+        theirs = next(row for row in rows if row["program"].startswith("PyTorch") and re.fullmatch(r"\d+ epochs", row["training"]))
+        processor = " ".join(stored[name]["processor"].replace("(R)", "").split()[:2])
+        table.append([title, processor, *(f"{r['test AUC']:.3f}" for r in (ours, theirs)), *(f"{r['CPU s']:.0f}" for r in (ours, theirs))])
+    return _markdown(table, 2)
+
+
 def _headline(results: list[Result], figures: list[Result]) -> str:
-    """The figures of the README, from the tables that explain them."""
+    """Return the README's other figures, from the tables that explain them."""
     rows = {one["table"]: one["rows"] for one in figures}
-    ours, catboost = (mean(r["score"] for r in results if (r["set"], r["program"]) == ("ratings", name)) for name in ("fathom", "catboost"))
-    by_gain = sorted(rows["budgets"], key=lambda row: row["full, KB"] / row["KB"])
-    sizes = by_gain[(len(by_gain) - 1) // 2]
-    race = [[row for row in rows["movielens"] if row["program"].startswith(name)][-1] for name in ("fathom", "PyTorch")]
+    shrunk = sorted(row["full, KB"] / row["KB"] for row in rows["budgets"])
     leads = _leads(HELD_OUT, results, "CatBoost")
-    wins = sum(lead > 0 for lead in leads)
+    killed = rows["failures"][0]
+    pause = killed["longest pause, s"]
+    served = rows["serving"][1]
+    large = [row for row in rows["cluster busiest"] if row["replicas"] == 3][-1]
+    whole = rows["cluster whole"][-1]
     table = [
-        ["figure", "compared with", "fathom", "the other"],
-        ["[AUC on later ratings](docs/benchmarks.md#scores)", "CatBoost", f"{ours:.3f}", f"{catboost:.3f}"],
-        ["[wins on data sets that were set aside](docs/benchmarks.md#model-quality)", "CatBoost", str(wins), str(len(leads) - wins)],
+        ["measure", "condition", "result"],
         [
-            "[KB of a model with `--budget auto`](docs/benchmarks.md#size-and-accuracy)",
-            "the full model",
-            f"{sizes['KB']:,}",
-            f"{sizes['full, KB']:,}",
+            "[Data sets with a better score than CatBoost](docs/benchmarks.md#model-quality)",
+            "Held out from all tuning, and mostly small tables",
+            f"{sum(lead > 0 for lead in leads)} of {len(leads)}",
         ],
-        ["its change of AUC", "the full model", f"{sizes['change of AUC']:.4f}", ""],
-        ["MB of its inference server", "the full model", str(sizes["MB served"]), str(sizes["full, MB served"])],
         [
-            "[CPU seconds for MovieLens 1M](docs/benchmarks.md#from-a-csv-file-to-an-auc)",
-            "tuned PyTorch",
-            *(f"{r['CPU s']:.0f}" for r in race),
+            "[Compression by `--budget auto`](docs/benchmarks.md#size-and-accuracy)",
+            f"Median of {len(shrunk)} data sets",
+            f"{shrunk[(len(shrunk) - 1) // 2]:.0f} times",
         ],
-        ["the AUC of those trainings", "tuned PyTorch", *(f"{r['test AUC']:.3f}" for r in race)],
         [
-            "[MB of the parameter server for 100 million generated records of four fields](docs/benchmarks.md#large-tables)",
-            "",
-            str(rows["hundred_million"][0]["peak of a server, MB"]),
-            "",
+            "[Longest pause after a parameter server is killed](docs/benchmarks.md#pauses-after-a-failure)",
+            f"{killed['faults']} kills",
+            f"{pause} s" if isinstance(pause, str) else f"{pause:.1f} s",
+        ],
+        ["[Serving latency, p99](docs/benchmarks.md#serving)", "100 candidates, 200 requests a second", f"{served['p99, ms']:.1f} ms"],
+        [
+            f"[Speed-up on {large['workers']} workers and {large['servers']} servers](docs/scaling.md#a-large-job)",
+            "Steps of a large job, estimated from CPU times on one host",
+            f"{large['speed-up']:.1f} times",
+        ],
+        [
+            f"[Speed-up on {whole['workers']} workers and {whole['servers']} servers](docs/scaling.md#a-million-records)",
+            "Whole job of a million records, by the clock",
+            f"{whole['speed-up']:.1f} times",
         ],
     ]
-    for row in [row for row in rows.get("cluster busiest", []) if row["replicas"] == 3][-1:]:
-        name = f"speed that the busiest of {row['workers']} workers and {row['servers']} servers with three replicas allows"
-        table.append([f"[{name}](docs/scaling.md#measured-speed)", "one of each", f"{row['speed-up']:.1f}", "1.0"])
-    for row in rows["failures"]:
-        pause = row["longest pause, s"]
-        fault = f"a leader {row['the leader of a shard']} (n = {row['faults']})"
-        name = f"[longest pause after {fault}, s](docs/benchmarks.md#pauses-after-a-failure)"
-        table.append([name, "", pause if isinstance(pause, str) else f"{pause:.1f}", ""])
     return _markdown(table, 2)
 
 
 def manual(page: str, results: list[Result], figures: list[Result]) -> str:
     """Replace what the page has between the marks of each table."""
-    origins = {(r["program"], r.get("version", r["commit"]), r["processor"]) for r in results if r["program"] != "truth"}
+    versions: dict[str, set[str]] = {}
+    for r in results:
+        versions.setdefault(r["program"], set()).add(r.get("version", r["commit"]))
+    origins = ", ".join(f"{program} {' and '.join(sorted(versions[program]))}" for program in sorted(versions) if program != "truth")
     made = {
         "held out": _markdown(_rows(HELD_OUT, SCORES, results), 2),
         "tuning": _markdown(_rows(TUNING, SCORES, results), 2),
         "costs": _markdown([[row[0], *row[2:]] for row in _rows(HELD_OUT + TUNING, COSTS | PEER_COSTS, results)], 1),
         "time": _markdown([[row[0], *row[2:]] for row in _rows(GROUPS["time"], APART, results)], 1),
-        "origins": _markdown([["program", "version or commit", "processor"], *map(list, sorted(origins))], 3),
+        "origins": f"The versions and commits are these: {origins}.\n",
         "wins": _wins(results),
+        "races": _races(figures),
         "headline": _headline(results, figures),
     }
-    made |= dict.fromkeys([*FIGURES, "phases", *(f"cluster {name}" for name in cluster.TABLES)], "No measurement is stored.\n")
     made |= {one["table"]: figure(one) for one in figures}
-    return re.sub(r"(<!-- table: (.*?) -->\n).*?(<!-- end -->)", lambda m: m[1] + made[m[2]] + m[3], page, flags=re.DOTALL)
+    marked = re.compile(r"(<!-- table: (.*?) -->\n).*?(<!-- end -->)", re.DOTALL)
+    return marked.sub(lambda m: m[1] + made.get(m[2], "No measurement is stored.\n") + m[3], page)
