@@ -2,7 +2,6 @@ package ps
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -105,7 +104,7 @@ func (h *hostedGroup) writeShard(ctx context.Context, o *proto.CheckpointOrder, 
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
 	name := fmt.Sprintf("shard-%05d-%s-%x.fck", h.ordered().GetShard(), o.GetId(), h.server.incarnation)
-	sum := sha256.New()
+	sum := newChecksum()
 	var written fsm.CheckpointFile
 	write, since := view.WriteIncrement, view.Since()
 	if since == "" || o.GetFull() {
@@ -119,7 +118,7 @@ func (h *hostedGroup) writeShard(ctx context.Context, o *proto.CheckpointOrder, 
 	if err != nil {
 		return nil, err
 	}
-	file := &proto.CheckpointFile{Name: name, Bytes: uint64(written.Bytes), Sha256: sum.Sum(nil), Rows: written.Rows, Since: since}
+	file := &proto.CheckpointFile{Name: name, Bytes: uint64(written.Bytes), Sha256: sum.sum(), Rows: written.Rows, Since: since}
 	for _, p := range written.Parts {
 		file.Parts = append(file.Parts, p[:])
 	}

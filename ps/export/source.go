@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -167,28 +168,68 @@ func (l *live) Head(ctx context.Context) (Head, error) {
 	return trained(Head{Version: l.version, Schema: schema, Factors: factors, Sorted: l.sorted}), err
 }
 
-// sort has all shards sort their keys at the same time, and reports whether all can.
+// sort has all shards sort their keys at the same time, several tables each, and reports whether all can.
 func (l *live) sort(ctx context.Context) (bool, error) {
-	able := make([]bool, len(l.routes))
+	able := make([]bool, l.tables*len(l.routes))
 	all, ctx := errgroup.WithContext(ctx)
-	for i := range able {
+	all.SetLimit(tablesAtOnce * max(1, len(l.routes)))
+	for n := range able {
 		all.Go(func() (err error) {
-			for t := 0; t < l.tables && err == nil; t++ {
-				able[i], err = l.client.Sort(ctx, i, l.version, uint16(t))
-			}
+			able[n], err = l.client.Sort(ctx, n%len(l.routes), l.version, uint16(n/len(l.routes)))
 			return err
 		})
 	}
 	err := all.Wait()
-	return !slices.Contains(able, false), err
+	return l.tables > 0 && !slices.Contains(able, false), err
+}
+
+// tablesAtOnce is how many tables a shard is asked for at a time.
+const tablesAtOnce = 4
+
+// tableScan is a table that is being read. Its err is set when parts is closed.
+type tableScan struct {
+	parts chan rowBatch
+	err   error
+}
+
+// readTables hands over the rows of a shard's tables in their order, while the next few tables are on their way.
+func (l *live) readTables(ctx context.Context, i int, rows func(int, []shard.Key, []float32) error) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var scans []*tableScan
+	for t := range l.tables {
+		for len(scans) < min(t+tablesAtOnce, l.tables) {
+			s, id := &tableScan{parts: make(chan rowBatch)}, uint16(len(scans))
+			scans = append(scans, s)
+			running.Go(func() {
+				defer close(s.parts)
+				s.err = l.client.ScanBy(ctx, l.sorted, i, l.version, id, func(keys []shard.Key, weights []float32) error {
+					select {
+					case s.parts <- rowBatch{keys: slices.Clone(keys), values: slices.Clone(weights)}:
+						return nil
+					case <-ctx.Done():
+						return ctx.Err()
+					}
+				})
+			})
+		}
+		for part := range scans[t].parts {
+			if err := rows(t, part.keys, part.values); err != nil {
+				return err
+			}
+		}
+		if err := scans[t].err; err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (l *live) Read(ctx context.Context, i int, rows func(int, []shard.Key, []float32) error, dense func(uint16, []float32) error) error {
-	for t := range l.tables {
-		err := l.client.ScanBy(ctx, l.sorted, i, l.version, uint16(t), func(keys []shard.Key, weights []float32) error { return rows(t, keys, weights) })
-		if err != nil {
-			return err
-		}
+	if err := l.readTables(ctx, i, rows); err != nil {
+		return err
 	}
 	// Pull asks all shards; only this one's tensors are wanted.
 	values := make([][]float32, len(l.tensors))

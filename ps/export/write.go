@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"syscall"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/ps/fsm"
@@ -178,20 +181,33 @@ func (w *writer) write(ctx context.Context, src Source) (*Manifest, error) {
 	for _, f := range head.Factors {
 		m.Factors = append(m.Factors, Factor{f.From, f.Rate})
 	}
-	for i, t := range w.tables {
-		d, err := t.finish()
-		if err == nil && inc != nil {
-			err = inc.layer(w.dir, i, &d, t.precision)
-		}
-		if err != nil {
-			return nil, err
-		}
-		m.Tables = append(m.Tables, d)
+	if m.Tables, err = w.finishTables(inc); err != nil {
+		return nil, err
 	}
 	if m.Dense, err = w.tensors(); err != nil {
 		return nil, err
 	}
 	return m, w.manifest(m)
+}
+
+// finishTables ends their files side by side, because each waits for the disk. inc is nil unless the artifact is incremental.
+func (w *writer) finishTables(inc *increment) ([]Table, error) {
+	tables, errs := make([]Table, len(w.tables)), make([]error, len(w.tables))
+	var all errgroup.Group
+	all.SetLimit(threadsMax)
+	for i, t := range w.tables {
+		all.Go(func() error {
+			if tables[i], errs[i] = t.finish(); errs[i] == nil && inc != nil {
+				errs[i] = inc.layer(w.dir, i, &tables[i], t.precision)
+			}
+			return nil
+		})
+	}
+	all.Wait()
+	if len(tables) == 0 {
+		return nil, nil // as a manifest without tables is written
+	}
+	return tables, cmp.Or(errs...)
 }
 
 // ascending writes rows that their shard has sorted.
