@@ -59,17 +59,19 @@ func (s *search) early(passed []float64) []Candidate {
 	return slices.Concat(baselines[:1], guess.planned(passed), baselines[1:])
 }
 
-// expectBesideCut names the kind of cut that is tried if this one is too dear, and the points of the levels that no further
-// shape is good enough for.
+// expectBesideCut names the kinds of cuts that are tried in turn if this one is too dear, and the points of the levels that no
+// further shape is good enough for.
 func (s *search) expectBesideCut(last Point, kind byte, kinds []byte, prices map[byte]float64) {
-	others := slices.DeleteFunc(slices.Clone(kinds), func(k byte) bool { return k == kind })
 	var instead []Candidate
-	if next := slices.MinFunc(others, func(a, b byte) int { return cmp.Compare(prices[a], prices[b]) }); !math.IsInf(prices[next], 1) {
-		instead = []Candidate{{Cuts: last.Cuts + string(next)}}
+	for _, other := range slices.SortedStableFunc(slices.Values(kinds), func(a, b byte) int { return cmp.Compare(prices[a], prices[b]) }) {
+		if other != kind && !math.IsInf(prices[other], 1) {
+			instead = append(instead, Candidate{Cuts: last.Cuts + string(other)})
+		}
 	}
+	next := min(1, len(instead))
 	passed := slices.DeleteFunc(slices.Clone(levels), func(level float64) bool { return last.ShapeLoss <= level })
 	early := s.early(passed)
-	s.expect(early[:1], instead, early[1:])
+	s.expect(early[:1], instead[:next], early[1:], instead[next:])
 }
 
 // later returns the points that are likely to follow the planned ones. A tolerance mostly lies among the lower levels, so these come first.

@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,10 +22,12 @@ type slowWorkers struct {
 	since map[string]time.Time
 	// begun has the workers that have got each task.
 	begun map[frontier.Task][]string
+	// orders has the last one of each task.
+	orders map[frontier.Task]frontier.Order
 }
 
 func newSlowTeam(t *testing.T, names ...string) (*Team, *slowWorkers) {
-	w := &slowWorkers{names: names, since: map[string]time.Time{}, begun: map[frontier.Task][]string{}}
+	w := &slowWorkers{names: names, since: map[string]time.Time{}, begun: map[frontier.Task][]string{}, orders: map[frontier.Task]frontier.Order{}}
 	e := &Errands{Log: slog.New(slog.DiscardHandler)}
 	e.Runners = func() (all []Runner) {
 		w.mu.Lock()
@@ -31,13 +35,14 @@ func newSlowTeam(t *testing.T, names ...string) (*Team, *slowWorkers) {
 		for _, name := range w.names {
 			r := Runner{Name: name, Worker: true, Avoided: strings.HasPrefix(name, "avoided")}
 			if order := e.Of(name); order != nil {
-				var task frontier.Task
+				var task frontier.Order
 				if err := json.Unmarshal(order.GetCandidate(), &task); err != nil {
 					t.Error(err)
 				}
 				if w.since[order.GetId()].IsZero() {
 					w.since[order.GetId()] = time.Now()
-					w.begun[task] = append(w.begun[task], name)
+					w.begun[task.Task] = append(w.begun[task.Task], name)
+					w.orders[task.Task] = task
 				}
 				if task.Cuts == "bad" {
 					r.Done, r.Error = order.GetId(), "it is bad"
@@ -109,12 +114,47 @@ func TestAPointThatWasExpectedInVainIsGivenUp(t *testing.T) {
 	})
 }
 
-func TestASoleWorkerScoresOnlyWhatIsNeeded(t *testing.T) {
+func TestASoleWorkerGetsErrandsOnlyForWhatIsNeeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		team, w := newSlowTeam(t, "a")
 		defer team.Close()
 		if took := secondsFor(t, team, []frontier.Task{pointOf("l", 1), pointOf("f", 1)}, pointOf("d", 1)); took != 2 || len(w.begun) != 2 {
 			t.Errorf("after %d seconds it has begun %v", took, w.begun)
+		}
+	})
+}
+
+func TestCandidatesThatNoWorkerIsIdleForAreOfferedToOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		team, w := newSlowTeam(t, "a", "b")
+		defer team.Close()
+		l, f, d, guess := pointOf("l", 1), pointOf("f", 1), pointOf("d", 1), pointOf("u", 1)
+		secondsFor(t, team, []frontier.Task{l, f, d}, guess)
+		want := frontier.Order{Task: l, Needed: []frontier.Candidate{d.Candidate}, Likely: []frontier.Candidate{guess.Candidate}, Workers: 2}
+		if !reflect.DeepEqual(w.orders[l], want) || !reflect.DeepEqual(w.orders[f], frontier.Order{Task: f, Workers: 2}) {
+			t.Errorf("the workers have got %+v and %+v", w.orders[l], w.orders[f])
+		}
+		ranges := []frontier.Task{{Pass: frontier.Sample}, {Pass: frontier.Sample, Range: 1}, {Pass: frontier.Sample, Range: 2}}
+		secondsFor(t, team, ranges, pointOf("uu", 1))
+		if first := w.orders[ranges[0]]; len(first.Needed)+len(first.Likely) > 0 {
+			t.Errorf("candidates that would repeat a pass are offered beside it: %+v", first)
+		}
+	})
+}
+
+func TestAReportEndsTheWaitForAnErrandAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var e Errands
+		var ended atomic.Bool
+		go func() {
+			synctest.Wait()
+			ended.Store(true)
+			e.Reported()
+		}()
+		began := time.Now()
+		e.await(t.Context(), ended.Load)
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("it has waited for %v", waited)
 		}
 	})
 }

@@ -48,13 +48,17 @@ func candidatesOf(open func(context.Context) (measured, final *full, err error))
 
 func (c *candidates) close() error {
 	c.crew.stop()
-	if c.full == nil {
-		return nil
+	return closeAll(c.full, c.final)
+}
+
+// closeAll closes those of some models that are open.
+func closeAll(models ...*full) (err error) {
+	for _, m := range models {
+		if m != nil {
+			err = errors.Join(err, m.close())
+		}
 	}
-	if c.final != nil {
-		return errors.Join(c.full.close(), c.final.close())
-	}
-	return c.full.close()
+	return err
 }
 
 // Up to pointsMax points are computed at a time, as long as they fit into pointsBytes. A search seldom has use for more.

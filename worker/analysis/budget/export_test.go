@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -79,6 +81,38 @@ func TestABudgetIsACeilingOrIsRefused(t *testing.T) {
 		told, listed := report.ArtifactOf(dir, written).Bytes, found.Points[found.Chosen-1].Bytes
 		if err != nil || onDisk > c.files || report.SizesOf(written).TableBytes > c.tables || told != onDisk || listed != onDisk {
 			t.Errorf("%s: %d bytes on disk, %d in the summary, %d on the frontier, and %+v: %v", c.o.Serving, onDisk, told, listed, report.SizesOf(written), err)
+		}
+	}
+}
+
+func TestTheSearchGivesTheSameOnAnyNumberOfCores(t *testing.T) {
+	model, root := randomModel(t)
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+	defer func(rows uint64) { sampledAbove = rows }(sampledAbove)
+	type outcome struct {
+		found *frontier.Frontier
+		files map[string]string
+	}
+	search := func(cores int) outcome {
+		runtime.GOMAXPROCS(cores)
+		got, dir := outcome{files: map[string]string{}}, filepath.Join(t.TempDir(), "small")
+		_, err := Shrink(t.Context(), model, dir, Options{Serving: "auto", Root: root, Found: func(f *frontier.Frontier) { got.found = f }})
+		entries, listErr := os.ReadDir(dir)
+		for _, e := range entries {
+			content, readErr := os.ReadFile(filepath.Join(dir, e.Name()))
+			got.files[e.Name()], err = string(content), errors.Join(err, readErr)
+		}
+		if err = errors.Join(err, listErr); err != nil {
+			t.Fatal(err)
+		}
+		return got
+	}
+	for _, sampledAbove = range []uint64{frontier.SampledRows, 100} {
+		want := search(1)
+		for _, cores := range []int{2, 24} {
+			if got := search(cores); !reflect.DeepEqual(got, want) {
+				t.Errorf("with a sample above %d rows, %d cores find %+v, and one core %+v, or the files differ", sampledAbove, cores, got.found, want.found)
+			}
 		}
 	}
 }

@@ -28,6 +28,10 @@ type reads struct {
 type measurer struct {
 	net                       model.Model
 	columns, dColumns, dDense [][]float32
+	// seen is the last piece as the model looks it up. Each of its occurrences has a key and a row of its own.
+	seen              embedding.Samples
+	keys, counterKeys [][]shard.Key
+	tables, counters  []embedding.TableRows
 }
 
 // measure runs the network backward on records, and adds the gradients of all rows that they read to their tables. The pieces go
@@ -47,15 +51,16 @@ func (m *full) measure(ctx context.Context, records *probe.Records, tables []*se
 			return nil
 		})
 	}
+	frequencies := probe.NewRows(m.frequencies, len(m.trained.net.Sources)) // the pieces read the same values again and again
 	threads := make([]measurer, min(runtime.GOMAXPROCS(0), measuringThreads))
 	return parallel.InOrder(ctx, len(records.Pieces), len(threads), func(ctx context.Context, thread, piece int, result *[]reads) error {
 		own, b := &threads[thread], recalled.into(records.Pieces[piece], piece)
 		*result = resized(*result, len(tables))
-		if err := m.measureEmbeddings(ctx, own, b, piece, *result); err != nil {
+		if err := m.measureEmbeddings(ctx, own, b, piece, frequencies, *result); err != nil {
 			return err
 		}
 		for _, c := range counts {
-			if err := c.measure(ctx, m, b, own.dColumns, &(*result)[c.table]); err != nil {
+			if err := c.measure(ctx, m, own, b, &(*result)[c.table]); err != nil {
 				return err
 			}
 		}
@@ -64,7 +69,7 @@ func (m *full) measure(ctx context.Context, records *probe.Records, tables []*se
 }
 
 // measureEmbeddings takes a piece forward and backward, and overwrites the reads of the tables of embeddings.
-func (m *full) measureEmbeddings(ctx context.Context, own *measurer, b *dataset.Batch, piece int, into []reads) (err error) {
+func (m *full) measureEmbeddings(ctx context.Context, own *measurer, b *dataset.Batch, piece int, frequencies *probe.Rows, into []reads) (err error) {
 	if own.net == nil {
 		scored := *m.Job // only a pass for training can go backward
 		scored.Spec.Model = scored.Spec.Model.AsScored()
@@ -73,11 +78,10 @@ func (m *full) measureEmbeddings(ctx context.Context, own *measurer, b *dataset.
 		}
 		own.dDense = zerosLike(m.Dense)
 	}
-	samples := embedding.Samples{N: b.N, Keys: b.Keys, Weights: b.Weights, Offsets: b.Offsets}
-	seen, keys, tables, err := probe.Occurrences(ctx, m.Plan, m.Rows, samples)
-	if err != nil {
+	if err := m.lookUp(ctx, own, b); err != nil {
 		return err
 	}
+	seen, keys, tables := own.seen, own.keys, own.tables
 	own.columns, own.dColumns = m.Plan.Room(own.columns, seen), m.Plan.Room(own.dColumns, seen)
 	m.Plan.Gather(own.columns, seen, tables)
 	logits := slices.Clone(own.net.Forward(m.Dense, model.Input{N: b.N, Columns: own.columns, Events: seen.Spans, Dense: b.Dense, Train: true, Share: 1}))
@@ -93,41 +97,77 @@ func (m *full) measureEmbeddings(ctx context.Context, own *measurer, b *dataset.
 	}
 	m.Plan.Scatter(tables, seen, own.dColumns)
 	for t := range tables {
-		frequencies, err := m.frequenciesOf(ctx, t, keys[t][:len(keys[t])-len(m.Plan.Tables[t].Common)])
-		if err != nil {
+		read := client.Rows{Table: uint16(m.net.Sources[t]), Width: 1, Keys: keys[t][:len(keys[t])-len(m.Plan.Tables[t].Common)]}
+		read.Values = make([]float32, len(read.Keys))
+		if err := frequencies.Pull(ctx, 0, []client.Rows{read}, nil); err != nil {
 			return err
 		}
-		into[t].classes = resized(into[t].classes, len(frequencies))
-		for o, f := range frequencies {
+		into[t].classes = resized(into[t].classes, len(read.Values))
+		for o, f := range read.Values {
 			into[t].classes[o] = octave(f)
 		}
 	}
 	return nil
 }
 
+// lookUp is probe.Occurrences into the buffers of a thread. Fresh memory for each piece would cost more than the network.
+func (m *full) lookUp(ctx context.Context, own *measurer, b *dataset.Batch) error {
+	pull := func(table, width int, keys []shard.Key, rows *embedding.TableRows) error {
+		rows.Values, rows.Index = resized(rows.Values, len(keys)*width), resized(rows.Index, len(keys))
+		for o := range rows.Index {
+			rows.Index[o] = int32(o)
+		}
+		return m.Rows.Pull(ctx, 0, []client.Rows{{Table: uint16(table), Width: width, Keys: keys, Values: rows.Values}}, nil)
+	}
+	samples := embedding.Samples{N: b.N, Keys: b.Keys, Weights: b.Weights, Offsets: b.Offsets}
+	own.counterKeys = m.Plan.CounterKeys(own.counterKeys, samples)
+	own.counters = resized(own.counters, len(own.counterKeys))
+	for c, keys := range own.counterKeys {
+		if err := pull(len(m.Plan.Tables)+c, embedding.CounterWidth, keys, &own.counters[c]); err != nil {
+			return err
+		}
+	}
+	if m.Plan.Expands() {
+		m.Plan.Expand(&own.seen, samples)
+		m.Plan.Weigh(own.seen, samples, own.counters, nil)
+	} else {
+		own.seen = samples
+	}
+	own.keys = m.Plan.Keys(own.keys, own.seen)
+	own.tables = resized(own.tables, len(own.keys))
+	for t, of := range m.Plan.Tables {
+		rows := &own.tables[t]
+		if err := pull(t, of.Width, own.keys[t], rows); err != nil {
+			return err
+		}
+		if len(of.Common) == 0 {
+			continue
+		}
+		m.Plan.ReadCommon(t, own.seen, *rows, nil)
+		for o, at := range rows.Index { // each occurrence needs a gradient of its own
+			copy(rows.Values[o*of.Width:][:of.Width], rows.Values[int(at)*of.Width:])
+			rows.Index[o] = int32(o)
+		}
+	}
+	return nil
+}
+
 // measure overwrites the reads of a table of counts. Their gradients are those of the numbers that the fields compute from them.
-func (c *counters) measure(ctx context.Context, m *full, b *dataset.Batch, dColumns [][]float32, into *reads) error {
-	byRecord, err := c.gradients(ctx, m, b, dColumns)
+func (c *counters) measure(ctx context.Context, m *full, own *measurer, b *dataset.Batch, into *reads) error {
+	byRecord, err := c.gradients(ctx, m, b, own.dColumns)
 	if err != nil {
 		return err
 	}
 	width := len(c.diagonal)
-	counts := client.Rows{Table: uint16(c.table), Width: embedding.CounterWidth, Keys: make([]shard.Key, 0, b.N)}
+	counts := own.counters[c.table-len(m.Plan.Tables)].Values[embedding.CounterWidth:] // the first row is the total
 	into.classes, into.gradients = into.classes[:0], into.gradients[:0]
 	for i := range b.N {
 		entry := i*b.Fields + c.statistics[0].Field
-		for o := b.Offsets[entry]; o < b.Offsets[entry+1]; o++ {
-			counts.Keys = append(counts.Keys, b.Keys[o])
+		for _, weight := range b.Weights[b.Offsets[entry]:b.Offsets[entry+1]] {
+			into.classes = append(into.classes, tallyOf(counts[len(into.classes)*embedding.CounterWidth:]).class())
 			into.gradients = append(into.gradients, byRecord[i*width:][:width]...)
-			kernel.Scale(b.Weights[o], into.gradients[len(into.gradients)-width:])
+			kernel.Scale(weight, into.gradients[len(into.gradients)-width:])
 		}
-	}
-	counts.Values = make([]float32, len(counts.Keys)*counts.Width)
-	if err := m.Rows.Pull(ctx, 0, []client.Rows{counts}, nil); err != nil {
-		return err
-	}
-	for row := range slices.Chunk(counts.Values, counts.Width) {
-		into.classes = append(into.classes, tallyOf(row).class())
 	}
 	return nil
 }

@@ -74,17 +74,24 @@ func openFull(ctx context.Context, location, root string) (m *full, err error) {
 		}
 		root = rootOf(trained, location, root)
 		return artifact.InScratch(func(dir string) (err error) {
-			if _, err := artifact.FromCheckpoint(ctx, location, dir); err != nil {
+			counted := trained.Spec.Budget.Any() // by the servers
+			err = together(func() error {
+				_, err := artifact.FromCheckpoint(ctx, location, dir)
+				return err
+			}, func() (err error) {
+				if counted {
+					_, err = export.Write(ctx, dir+"-frequencies", export.About{}, export.Frequencies(b, from))
+				}
+				return err
+			})
+			if err != nil {
 				return err
 			}
-			if !trained.Spec.Budget.Any() { // the servers have not counted
+			if counted {
+				m, err = openCounted(ctx, dir, dir+"-frequencies", root)
+			} else {
 				m, err = openUncounted(ctx, dir, root, from.Measured != "")
-				return err
 			}
-			if _, err := export.Write(ctx, dir+"-frequencies", export.About{}, export.Frequencies(b, from)); err != nil {
-				return err
-			}
-			m, err = openCounted(ctx, dir, dir+"-frequencies", root)
 			return err
 		})
 	})

@@ -1,7 +1,6 @@
 package budget
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,16 +33,16 @@ func newCandidates(location, root string) *candidates {
 			}
 			return err
 		})
-		if err != nil && measured != nil {
-			return nil, nil, errors.Join(err, measured.close())
+		if err != nil {
+			return nil, nil, errors.Join(err, closeAll(measured, final))
 		}
-		return measured, final, err
+		return measured, final, nil
 	}
 	return c
 }
 
-// eachModel calls do with the location of a checkpoint's model as it was measured, and then after its final stage if it has had one.
-// sample is nil if the model is to be opened with all its rows: a small one, or one whose values the servers have not counted.
+// eachModel calls do with the location of a checkpoint's model as it was measured, and after its final stage if it has had one.
+// The two calls may overlap. sample is nil if the model is to be opened with all its rows: a small one, or one whose values the servers have not counted.
 func (c *candidates) eachModel(ctx context.Context, location, root string, do func(at string, final bool, sample *sampler) error) error {
 	m, location, err := artifact.NewestCheckpoint(ctx, location)
 	if err != nil {
@@ -68,7 +67,13 @@ func (c *candidates) eachModel(ctx context.Context, location, root string, do fu
 		}
 		return errors.Join(do(at, final, s), s.close())
 	}
-	if err := with(cmp.Or(before, location), false); err != nil || before == "" {
+	if before == "" {
+		return with(location, false)
+	}
+	if m.Rows() <= sampledAbove {
+		return together(func() error { return with(before, false) }, func() error { return with(location, true) })
+	}
+	if err := with(before, false); err != nil { // a pass over a large model takes all cores, and much memory
 		return err
 	}
 	return with(location, true)

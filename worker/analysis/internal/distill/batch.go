@@ -21,6 +21,8 @@ type batch struct {
 	seen   embedding.Samples
 	tables []embedding.TableRows
 	logits []float32
+	// expanded is the memory of seen, unless that is the records' own.
+	expanded embedding.Samples
 	// counters and wanted are only needed between index and fill. wanted has the different keys of each table and then each counter.
 	counters []embedding.TableRows
 	wanted   []client.Rows
@@ -55,13 +57,14 @@ type indexScratch struct {
 var indexScratches = sync.Pool{New: func() any { return new(indexScratch) }}
 
 // index lists the different keys that the records of a batch read, and makes room for their rows. It reuses the memory that the
-// batch has from other records.
+// batch has from other records, or from another model.
 func (t *Teacher) index(b *batch) {
 	s := indexScratches.Get().(*indexScratch)
 	defer indexScratches.Put(s)
 	if t.Plan.Expands() {
-		b.seen.Offsets = resized(b.seen.Offsets, len(b.Offsets))
-		t.Plan.Expand(&b.seen, b.samples())
+		b.expanded.Offsets, b.expanded.Events = resized(b.expanded.Offsets, len(b.Offsets)), embedding.Events{}
+		t.Plan.Expand(&b.expanded, b.samples())
+		b.seen = b.expanded
 	} else {
 		b.seen = b.samples()
 	}

@@ -3,6 +3,7 @@ package distill
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
@@ -64,7 +65,8 @@ func (t *Teacher) Missed(ctx context.Context, m *probe.Model, shape *Net) (float
 		err          error
 	}
 	all := each(student.whole, t.compared(), func(own *Net, b *batch) (s sums) {
-		answer := &own.answer
+		answer := answers.Get().(*batch)
+		defer answers.Put(answer)
 		answer.Batch, answer.folds = b.Batch, b.folds
 		student.index(answer)
 		if s.err = student.fill(ctx, own, answer); s.err != nil {
@@ -88,6 +90,9 @@ func (t *Teacher) Missed(ctx context.Context, m *probe.Model, shape *Net) (float
 	}
 	return wrong / spread, nil
 }
+
+// answers has the memory of the batches that Missed prepares.
+var answers = sync.Pool{New: func() any { return new(batch) }}
 
 // leaveOwnFoldsOut corrects the logits of a shape for a batch. Its rows have the folded statistics of all records, these included.
 func (t *Teacher) leaveOwnFoldsOut(ctx context.Context, logits []float32, b *batch, shape *Net) error {

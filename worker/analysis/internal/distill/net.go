@@ -26,8 +26,6 @@ type Net struct {
 	// tables, columns and their gradients are those of the last batch.
 	tables                    []embedding.TableRows
 	columns, dColumns, dDense [][]float32
-	// answer is the memory in which a copy prepares batches that are not kept.
-	answer batch
 	// idle has the copies that are not in use.
 	idle chan *Net
 }

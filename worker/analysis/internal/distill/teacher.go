@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
@@ -45,7 +46,7 @@ const (
 	lessonsMax, examsMax = 768, 64
 	floatsMax            = 64 << 20
 	// Lessons are prepared in groups of so many.
-	lessonsAtOnce = 32
+	lessonsAtOnce = 64
 	// Without a validation split, one of so many lessons becomes an exam.
 	heldPart = 8
 	// smallTable is the number of rows up to which a fair sample reads most of them.
@@ -137,27 +138,39 @@ func lessonRanges(train *dataset.Split) (all [][2]int64) {
 // readLessons takes the last records of an epoch, which in time order are the newest. It looks up no rows for a batch that does not
 // fit into the memory, because the sample of a large model has only the rows that are read.
 func (t *Teacher) readLessons(ctx context.Context, train *dataset.Split) error {
-	order, seed, floats := train.Order(t.Job), t.Job.Spec.Train.Seed, 0
-	for ranges := range slices.Chunk(lessonRanges(train), lessonsAtOnce) {
-		var group []*batch
+	order, seed := train.Order(t.Job), t.Job.Spec.Train.Seed
+	var group, next []*batch
+	read := func(ranges [][2]int64) error {
 		for _, r := range ranges {
-			read := new(dataset.Batch)
-			if err := order.ReadEpoch(ctx, read, seed, 1, r[0], r[1]); err != nil {
+			records := new(dataset.Batch)
+			if err := order.ReadEpoch(ctx, records, seed, 1, r[0], r[1]); err != nil {
 				return err
 			}
-			group = append(group, &batch{Batch: read, folds: order.Folds(nil, read, seed, 1, r[0], r[1])})
+			next = append(next, &batch{Batch: records, folds: order.Folds(nil, records, seed, 1, r[0], r[1])})
 		}
+		return nil
+	}
+	floats := 0
+	prepare := func() error {
 		t.indexAll(group)
 		fitting := 0
 		for ; fitting < len(group) && floats <= floatsMax; fitting++ {
 			floats += group[fitting].floats()
 		}
 		t.lessons = append(t.lessons, group[:fitting]...)
-		if err := t.fillAll(ctx, group[:fitting]); err != nil || floats > floatsMax {
+		return t.fillAll(ctx, group[:fitting])
+	}
+	// One thread reads the next group of batches, while the others prepare the one before.
+	for ranges := range slices.Chunk(lessonRanges(train), lessonsAtOnce) {
+		group, next = next, nil
+		steps := []func() error{prepare, func() error { return read(ranges) }}
+		_, err := parallel.Map(len(steps), threads(), func(i int) (none struct{}, _ error) { return none, steps[i]() })
+		if err != nil || floats > floatsMax {
 			return err
 		}
 	}
-	return nil
+	group = next
+	return prepare()
 }
 
 func (t *Teacher) readExams(ctx context.Context, valid *dataset.Split) error {
