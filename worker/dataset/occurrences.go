@@ -7,6 +7,7 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // The format of the servers' rows follows from how many values reach min_count. Those are a few in a hundred of a long tail, so
@@ -46,10 +47,13 @@ func splitBit(split int) int { return 1 << (split - 1) }
 
 // occurrences returns those of the fields that are no numbers, by their names.
 func (v *vocabulary) occurrences() map[string]occurrences {
+	counted, _ := parallel.Map(len(v.fields), decoders(), func(i int) (occurrences, error) { // never fails
+		return v.fields[i].words.counted.occurrences(), nil
+	})
 	all := map[string]occurrences{}
 	for i := range v.fields {
 		if f := &v.fields[i]; !f.Numeric {
-			all[f.Name] = f.words.counted.occurrences()
+			all[f.Name] = counted[i]
 		}
 	}
 	return all
