@@ -234,7 +234,7 @@ var layers = map[string][]string{
 		"cmd/internal/reporting/live", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/training/train", "compute/eval", "compute/gemm", "compute/model",
 		"coordinator/client", "coordinator/job", "proto", "proto/text", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "worker/trainer"},
 	// gate decides whether the model of a job may be published.
-	"worker/analysis/gate": {"worker/analysis/internal/numbering", "worker/internal/blend", "worker/internal/events", "coordinator/client", "compute/eval", "compute/model", "worker/trainer", "compute/kernel", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
+	"worker/analysis/gate": {"worker/internal/parallel", "worker/analysis/internal/numbering", "worker/internal/blend", "worker/internal/events", "coordinator/client", "compute/eval", "compute/model", "worker/trainer", "compute/kernel", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"compute/random", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export", "shard", "worker/dataset"},
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
 	"worker/finish": {"coordinator/frontier", "compute/gemm", "coordinator/job", "coordinator/report", "proto", "proto/fault", "proto/text",

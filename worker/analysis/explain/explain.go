@@ -10,8 +10,10 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -19,6 +21,7 @@ import (
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 const (
@@ -52,9 +55,18 @@ func Add(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifact, 
 	if j.Spec.From != nil {
 		s.work = int64(r.Splits["train"])
 	}
-	err = cmp.Or(addSegments(ctx, r, a, trained, s), compare(ctx, r, j, a, trained, s), addLoggedOrder(ctx, r, trained.Spec.Data))
+	segmented := beginSegments(ctx, r, a, trained, s)
+	compared := compare(ctx, r, j, a, trained, s)
+	err = cmp.Or(segmented(), compared, addLoggedOrder(ctx, r, trained.Spec.Data))
 	r.Warnings = append(r.Warnings, newIDWarnings(r, j)...)
 	return errors.Join(err, data.Close())
+}
+
+// beside runs f on another goroutine. wait returns its error, any number of times.
+func beside(f func() error) (wait func() error) {
+	done := make(chan error, 1)
+	go func() { done <- f() }()
+	return sync.OnceValue(func() error { return <-done })
 }
 
 // samples draws from the data of a result.
@@ -99,14 +111,12 @@ func compare(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifa
 			return err
 		}
 	}
-	// The baseline uses one core, so the two go side by side.
-	measured := make(chan error)
-	defer func() { err = cmp.Or(<-measured, err) }()
-	go func() {
-		var err error
+	// The baseline is fitted on one core, so the two go side by side.
+	measured := beside(func() (err error) {
 		r.Importance, err = importance(ctx, m, splits[0], held[splits[0]], work)
-		measured <- err
-	}()
+		return err
+	})
+	defer func() { err = cmp.Or(measured(), err) }()
 	if j.Spec.From != nil || len(d.Tasks)+len(d.Dense) > 0 { // the baseline would see less than the model, or predict something else
 		return nil
 	}
@@ -120,24 +130,25 @@ func compare(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifa
 	if err != nil {
 		return err
 	}
-	return addLinear(ctx, r, m, train, maps.Clone(held))
+	return addLinear(ctx, r, m, train, maps.Clone(held), measured)
 }
 
-// addLinear trains the linear baseline and compares the model with it.
-func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dataset.Sample, held map[string]*dataset.Sample) error {
+// addLinear trains the linear baseline and compares the model with it. measured waits for the importance.
+func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dataset.Sample, held map[string]*dataset.Sample, measured func() error) error {
 	if !bothLabels(train.Labels()) {
 		return nil
 	}
 	l := newBaseline(train.All())
 	maps.DeleteFunc(held, func(_ string, s *dataset.Sample) bool { return !bothLabels(s.Labels()) })
-	var valid func() eval.Result
+	var valid func() (eval.Result, error)
 	if s := held["valid"]; s != nil {
-		valid = l.scorer(s.Batch(drawRows(s, choosingRecords)))
+		valid = l.scorer(ctx, s, drawRows(s, choosingRecords))
 	}
 	penalty, err := l.fit(ctx, valid)
 	if err != nil {
 		return err
 	}
+	measured() // what is scored beside it would get only a share of the cores; the caller reports its error
 	compared := map[string]report.Comparison{}
 	for split, s := range held {
 		q, n := r.Measured()[split], len(s.Labels())
@@ -149,7 +160,10 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dat
 			}
 			c.Model = report.Scores{AUC: score.AUC, LogLoss: score.LogLoss}
 		}
-		linear := l.scoreAll(s)
+		linear, err := l.scoreAll(ctx, s)
+		if err != nil {
+			return err
+		}
 		c.Linear, c.Constant = &report.Scores{AUC: linear.AUC, LogLoss: linear.LogLoss}, report.ConstantScores(linear.MeanLabel)
 		compared[split] = c
 	}
@@ -158,11 +172,12 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dat
 }
 
 // mixed is dataset.Sample.Mixed in pieces. Several goroutines may call it.
-func mixed(s *dataset.Sample, rows, donors []int, column string) (pieces []*dataset.Batch) {
-	for lo := 0; lo < len(rows); lo += probe.PieceRows {
-		hi := min(lo+probe.PieceRows, len(rows))
-		pieces = append(pieces, s.Mixed(rows[lo:hi], donors[lo:hi], column))
-	}
+func mixed(s *dataset.Sample, rows, donors []int, column string) []*dataset.Batch {
+	n := (len(rows) + probe.PieceRows - 1) / probe.PieceRows
+	pieces, _ := parallel.Map(n, gemm.Threads(), func(i int) (*dataset.Batch, error) { // it cannot fail
+		lo, hi := i*probe.PieceRows, min((i+1)*probe.PieceRows, len(rows))
+		return s.Mixed(rows[lo:hi], donors[lo:hi], column), nil
+	})
 	return pieces
 }
 

@@ -56,15 +56,21 @@ func TestTheLinearBaselineReachesTheMinimum(t *testing.T) {
 		train, valid := sample(t, s, "train", 18_000, 20_000), sample(t, s, "valid", 2000, 20_000)
 		b := train.Batch(first(len(train.Labels())))
 		l := newBaseline(b)
-		held := l.scorer(valid.Batch(first(len(valid.Labels()))))
-		constant := held().LogLoss
+		held := l.scorer(t.Context(), valid, first(len(valid.Labels())))
+		constant, err := held()
+		if err != nil {
+			t.Fatal(err)
+		}
 		penalty, err := l.fit(t.Context(), held)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := held()
-		if got.AUC < 0.66 || got.LogLoss >= constant {
-			t.Errorf("bias %v: AUC %.4f and log loss %.4f, and %.4f for a constant", bias, got.AUC, got.LogLoss, constant)
+		got, err := held()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got.AUC < 0.66 || got.LogLoss >= constant.LogLoss {
+			t.Errorf("bias %v: AUC %.4f and log loss %.4f, and %.4f for a constant", bias, got.AUC, got.LogLoss, constant.LogLoss)
 		}
 		slopes, curvatures := make([]float64, len(l.weights)), make([]float64, len(l.weights))
 		for r, label := range b.Labels {

@@ -3,6 +3,7 @@ package explain
 import (
 	"context"
 	"math"
+	"runtime"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
@@ -10,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/worker/analysis/internal/numbering"
 	"github.com/fathom-train/fathom/worker/analysis/linear"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // penalties are the factors of half the sum of the squared weights that are tried in turn, beside the sum of the records' losses.
@@ -51,7 +53,7 @@ func newBaseline(b *dataset.Batch) *baseline {
 }
 
 // fit lowers the penalty for as long as that lowers the loss of the validation records, which may be nil. It returns the one that it keeps.
-func (l *baseline) fit(ctx context.Context, valid func() eval.Result) (penalty float64, err error) {
+func (l *baseline) fit(ctx context.Context, valid func() (eval.Result, error)) (penalty float64, err error) {
 	var weights, bias []float32
 	least := math.Inf(1)
 	for _, p := range penalties {
@@ -71,11 +73,14 @@ func (l *baseline) fit(ctx context.Context, valid func() eval.Result) (penalty f
 			}
 		}
 		if valid != nil {
-			loss := valid().LogLoss
-			if loss >= least {
+			found, err := valid()
+			if err != nil {
+				return 0, err
+			}
+			if found.LogLoss >= least {
 				break
 			}
-			least = loss
+			least = found.LogLoss
 		}
 		weights, bias, penalty = append(weights[:0], l.weights...), slices.Clone(l.bias), p
 	}
@@ -85,42 +90,67 @@ func (l *baseline) fit(ctx context.Context, valid func() eval.Result) (penalty f
 
 func sigmoid(z float64) float64 { return 1 / (1 + kernel.Exp64(-min(max(z, -30), 30))) }
 
-// scorer returns a function that scores records with the weights of that moment.
-func (l *baseline) scorer(b *dataset.Batch) func() eval.Result {
-	codes := l.codesOf(nil, b)
-	return func() eval.Result {
-		all := &eval.Accumulator{}
-		l.score(all, b, codes)
-		return eval.Merge([]*eval.Accumulator{all})
+// The baseline scores so many records at a time, which stay in a near cache, on up to so many threads.
+const codedRows, codedThreads = 512, 32
+
+// coded is some records with the feature of each key.
+type coded struct {
+	*dataset.Batch
+	codes []int32
+}
+
+func (l *baseline) code(b *dataset.Batch) coded {
+	codes := make([]int32, len(b.Keys))
+	for i, k := range b.Keys {
+		codes[i] = 1 + l.feature.Find(k)
+	}
+	return coded{b, codes}
+}
+
+// scorer returns a function that scores some records of a sample with the weights of that moment.
+func (l *baseline) scorer(ctx context.Context, s *dataset.Sample, rows []int) func() (eval.Result, error) {
+	pieces := slices.Collect(slices.Chunk(rows, codedRows))
+	kept := make([]coded, len(pieces))
+	return func() (eval.Result, error) {
+		return l.measure(ctx, len(pieces), func(i int) coded {
+			if kept[i].Batch == nil {
+				kept[i] = l.code(s.Batch(pieces[i]))
+			}
+			return kept[i]
+		})
 	}
 }
 
 // scoreAll scores a sample once.
-func (l *baseline) scoreAll(s *dataset.Sample) eval.Result {
+func (l *baseline) scoreAll(ctx context.Context, s *dataset.Sample) (eval.Result, error) {
+	pieces := slices.Collect(slices.Chunk(first(len(s.Labels())), codedRows))
+	return l.measure(ctx, len(pieces), func(i int) coded { return l.code(s.Batch(pieces[i])) })
+}
+
+// measure gets and scores n pieces side by side.
+func (l *baseline) measure(ctx context.Context, n int, piece func(i int) coded) (eval.Result, error) {
 	all := &eval.Accumulator{}
-	var codes []int32
-	for b := range s.Pieces() {
-		codes = l.codesOf(codes, b)
-		l.score(all, b, codes)
-	}
-	return eval.Merge([]*eval.Accumulator{all})
+	err := parallel.InOrder(ctx, n, min(runtime.GOMAXPROCS(0), codedThreads), func(_ context.Context, _, i int, p *Scored) error {
+		c := piece(i)
+		p.Batch, p.Predictions = c.Batch, l.predict(p.Predictions[:0], c)
+		return nil
+	}, func(_ int, p *Scored) error {
+		for r, label := range p.Labels {
+			all.AddWeighted(p.Predictions[r], label, p.Weight(r), nil)
+		}
+		return nil
+	})
+	return eval.Merge([]*eval.Accumulator{all}), err
 }
 
-// codesOf returns the feature of each key, in the memory of codes.
-func (l *baseline) codesOf(codes []int32, b *dataset.Batch) []int32 {
-	codes = slices.Grow(codes[:0], len(b.Keys))[:len(b.Keys)]
-	for i, k := range b.Keys {
-		codes[i] = 1 + l.feature.Find(k)
-	}
-	return codes
-}
-
-func (l *baseline) score(to *eval.Accumulator, b *dataset.Batch, codes []int32) {
-	for r, label := range b.Labels {
+// predict appends the probability of each record.
+func (l *baseline) predict(to []float32, b coded) []float32 {
+	for r := range b.N {
 		z := float64(l.bias[0])
 		for i := b.Offsets[r*b.Fields]; i < b.Offsets[(r+1)*b.Fields]; i++ {
-			z += float64(l.weights[codes[i]] * b.Weights[i])
+			z += float64(l.weights[b.codes[i]] * b.Weights[i])
 		}
-		to.AddWeighted(float32(sigmoid(z)), label, b.Weight(r), nil)
+		to = append(to, float32(sigmoid(z)))
 	}
+	return to
 }

@@ -220,16 +220,20 @@ func (g *Segments) findTexts(ctx context.Context, d job.Data, columns []string, 
 	return true
 }
 
-// addSegments adds the calibration by segment to a result. j is the job of the exported model.
-func addSegments(ctx context.Context, r *report.Result, a *export.Artifact, j *job.Job, data *samples) error {
+// beginSegments adds the calibration by segment to a result, beside the caller. j is the job of the exported model.
+func beginSegments(ctx context.Context, r *report.Result, a *export.Artifact, j *job.Job, data *samples) (wait func() error) {
 	if r.Calibration == nil || !j.Head().Plain {
-		return nil
+		return func() error { return nil }
 	}
-	split := r.Calibration.Split
-	sample, err := data.held(ctx, split)
+	sample, err := data.held(ctx, r.Calibration.Split) // only one goroutine may draw samples
 	if err != nil {
-		return err
+		return func() error { return err }
 	}
+	return beside(func() error { return addSegments(ctx, r, a, j, data, sample) })
+}
+
+func addSegments(ctx context.Context, r *report.Result, a *export.Artifact, j *job.Job, data *samples, sample *dataset.Sample) error {
+	split := r.Calibration.Split
 	gemm.SetThreads(runtime.GOMAXPROCS(0))
 	scorer, err := artifact.Single(a, j).Scorer()
 	if err != nil {

@@ -9,13 +9,11 @@ import (
 	"math"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/shard"
-	"github.com/fathom-train/fathom/worker/analysis/internal/numbering"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -39,7 +37,7 @@ type measured struct {
 	fitted map[string]bool
 	// independent is, by field, the number of equally frequent values that would vary as much as the sample's.
 	independent map[string]float64
-	// values are the keys of the sample, ascending.
+	// values are the keys of the sample, in any order.
 	values []shard.Key
 	// short reports whether the records span only a part of a day. It may read the files. It is nil if nothing is known.
 	short func() bool
@@ -204,132 +202,4 @@ func sameLabels(a, b *probe.Records) bool {
 	return slices.EqualFunc(a.Pieces, b.Pieces, func(a, b *dataset.Batch) bool {
 		return slices.Compare(a.Truth(0, a.N), b.Truth(0, b.N)) == 0 // for which missing ones are equal
 	})
-}
-
-// setCardinalities measures the inverse of Simpson's index for each field. Unlike a count of the different values, it
-// does not grow with the sample. The numbers are raw, because all that are beyond the last edge would look alike.
-func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field, timeColumn string) {
-	type tally struct{ records, weight float64 }
-	m.Cardinality, m.leastCardinality, m.fitted = map[string]float64{}, map[string]float64{}, map[string]bool{}
-	fields = slices.DeleteFunc(slices.Clone(fields), job.Field.Crossed) // their members are checked
-	var places numbering.Keys                                           // in seen
-	var seen []tally
-	for f, absent := range missingKeys(fields) {
-		field := &fields[f]
-		// The values of a time, or of a partition such as hour=7, tell only how long the period is.
-		column := cmp.Or(field.Column, field.Name)
-		if field.ExpectsNewValues() || column == timeColumn || strings.Contains("/"+m.files[0], "/"+column+"=") {
-			continue
-		}
-		places.Reset()
-		seen = seen[:0]
-		numeric := field.Type == "numeric"
-		var equalPairs tally
-		var all, pairs, squares float64
-		for _, b := range raw {
-			for r := range b.N {
-				w := float64(b.Weight(r))
-				for i := b.Offsets[r*b.Fields+f]; i < b.Offsets[r*b.Fields+f+1] && b.Keys[i] != absent && w > 0; i++ {
-					value := b.Keys[i]
-					if numeric && b.Weights[i] != 0 { // keys are hashes, so this is no other key
-						value ^= shard.Key(math.Float32bits(b.Weights[i]))
-					}
-					v := places.Add(value)
-					if int(v) == len(seen) {
-						seen = append(seen, tally{})
-					}
-					same := seen[v]
-					pairs, equalPairs = pairs+float64(w*all), tally{equalPairs.records + same.records, equalPairs.weight + float64(w*same.weight)}
-					all, seen[v], squares = all+w, tally{same.records + 1, same.weight + w}, squares+float64(w*w)
-				}
-			}
-		}
-		if equalPairs.records < leastPairs || all*all < leastPairs*squares {
-			continue
-		}
-		m.Cardinality[field.Name], m.fitted[field.Name] = pairs/equalPairs.weight, len(field.Edges) > 0 || field.Deviation != 0
-		if m.Size < 0.99*float64(m.Records) {
-			m.leastCardinality[field.Name] = all * all / (float64(2*equalPairs.weight) + squares)
-		}
-	}
-}
-
-func missingKeys(fields []job.Field) (keys []shard.Key) {
-	for _, f := range fields {
-		keys = append(keys, shard.NewHasher(cmp.Or(f.Share, f.Name)).Missing())
-	}
-	return keys
-}
-
-// recentValues has the values of the last files of a job. They count as known, as if the files had come one by one.
-type recentValues [][]shard.Key
-
-func (r *recentValues) add(values []shard.Key) {
-	*r = append(*r, values)
-	*r = slices.Delete(*r, 0, max(0, len(*r)-window))
-}
-
-func (r recentValues) has(k shard.Key) bool {
-	return slices.ContainsFunc(r, func(values []shard.Key) bool {
-		_, found := slices.BinarySearch(values, k)
-		return found
-	})
-}
-
-// countUnknown measures the share of each field's values that neither the current model nor a recent file has. In the
-// first file of all, the first half of the records stands in for those.
-func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records) error {
-	m.Unknown, m.independent = map[string]float64{}, map[string]float64{}
-	fields, half := by.Job.Spec.Data.ResolvedFields(), int64(0)
-	if e.current == nil && len(e.recent) == 0 {
-		half = sample.N / 2
-	}
-	var early, late numbering.Keys
-	var times []float64 // of the late ones
-	for f, absent := range missingKeys(fields) {
-		if !by.Plan.Tells(by.Job.Spec.Embedding, f) || fields[f].ExpectsNewValues() {
-			continue
-		}
-		early.Reset()
-		late.Reset()
-		times = times[:0]
-		var record int64
-		for _, b := range sample.Pieces {
-			for r := range b.N {
-				for _, k := range b.Values(r, f) {
-					if record < half {
-						early.Add(k)
-					} else if k != absent {
-						at := late.Add(k)
-						if int(at) == len(times) {
-							times = append(times, 0)
-						}
-						times[at] += float64(b.Weight(r))
-					}
-				}
-				record++
-			}
-		}
-		keys := slices.Sorted(slices.Values(late.All))
-		m.values = append(append(m.values, keys...), early.All...)
-		if len(keys) < 2 { // a number, or something like the date that is new in every file
-			continue
-		}
-		known, err := e.current.knows(f, keys)
-		if err != nil {
-			return err
-		}
-		var all, unknown, squares float64
-		for i, k := range keys {
-			n := times[late.Find(k)]
-			all, squares = all+n, squares+float64(n*n)
-			if !known[i] && early.Find(k) < 0 && !e.recent.has(k) {
-				unknown += n
-			}
-		}
-		m.Unknown[fields[f].Name] = unknown / all
-		m.independent[fields[f].Name] = all * all / squares
-	}
-	slices.Sort(m.values)
-	return nil
 }

@@ -4,14 +4,19 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // PieceRows is how many rows are read, and scored, at a time.
 const PieceRows = 2048
+
+// readersMax bounds the pieces that are read at once, each of which may decode a block of its own.
+const readersMax = 16
 
 // ErrOneLabel means that nothing can be measured against the labels.
 var ErrOneLabel error = &dataset.InputError{Msg: "all records have the same label, so that nothing can tell them apart: is it the right column, or a part of the data?"}
@@ -37,13 +42,19 @@ func Read(ctx context.Context, data *dataset.Set, split string, most int64) (*Re
 	r := &Records{Total: rows.Rows()}
 	pieces := (r.Total + PieceRows - 1) / PieceRows
 	taken := min(pieces, max(1, most/PieceRows))
-	for i := range taken {
-		lo := i * pieces / taken * PieceRows
+	read, err := parallel.Map(int(taken), min(runtime.GOMAXPROCS(0), readersMax), func(i int) (*dataset.Batch, error) {
+		lo := int64(i) * pieces / taken * PieceRows
 		b := &dataset.Batch{}
 		if err := rows.Read(ctx, b, lo, min(lo+min(PieceRows, most), r.Total)); err != nil {
 			return nil, err
 		}
-		if b = labelled(b); b.N > 0 {
+		return labelled(b), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range read {
+		if b.N > 0 {
 			r.Pieces, r.N = append(r.Pieces, b), r.N+int64(b.N)
 		}
 	}
