@@ -12,10 +12,10 @@ type coreLaw struct {
 	most float64
 }
 
-// These laws are fitted to the speed-ups in cores_test.go. The second is for the first pass and for evaluations.
+// These laws are fitted to the speed-ups in cores_test.go. The second is for the work beside the steps.
 var (
 	stepLaw   = coreLaw{serial: 0.4, byLane: 0.6, overlap: 0.2, most: 16}
-	besideLaw = coreLaw{serial: 0.2, most: 16}
+	besideLaw = coreLaw{serial: 0.1, most: 16}
 )
 
 // WorthGain is how many times as fast twice the machines or cores must make a job to be of use.

@@ -70,6 +70,15 @@ func TestTheLawIsTheBestFit(t *testing.T) {
 	}
 }
 
+// These phases of the first job share one law, so each may be off by a third.
+func TestTheLawBesideTheStepsMeetsTheMeasuredGains(t *testing.T) {
+	for phase, measured := range map[string]float64{"the first pass": 7.8, "an evaluation": 5.1} {
+		if estimated := besideLaw.gain(16); max(estimated/measured, measured/estimated) > 4.0/3 {
+			t.Errorf("16 cores make %s %.1f times as fast, and the estimate is %.1f", phase, measured, estimated)
+		}
+	}
+}
+
 func TestOneCoreDoesAllWorkAndMoreNeverSlowAStep(t *testing.T) {
 	m := Typical()
 	m.Cores = 1

@@ -115,6 +115,6 @@ spec:
 # what to add: twice the servers (1.1 times as fast)
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # time of all steps with so many, estimated: 4m5s
-# time of the job on its own cluster, estimated: 3m26s (first pass 1s, steps 3m21s, validations and tests 5s, checkpoints not counted without --rows)
+# time of the job on its own cluster, estimated: 3m24s (first pass 1s, steps 3m21s, validations and tests 3s, checkpoints not counted without --rows)
 # disks and the least number of servers: --rows N shows them for tables of N rows
 # digest: d4b16d0a119ef387ee20f49c34fe54baad8f8a8fb9d79eeca61f48dbae28f462

@@ -227,6 +227,6 @@ spec:
 # what to add: twice the servers (1.3 times as fast)
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # time of all steps with so many, estimated: 13s
-# time of the job on its own cluster, estimated: 14s (first pass 2s, steps 13s, validations and tests 1s, checkpoints 1s)
+# time of the job on its own cluster, estimated: 14s (first pass 1s, steps 13s, validations and tests 1s, checkpoints 1s)
 # disk, predicted: 2,907 MiB on each server, less than 1 MiB of temporary space for the coordinator, 44 MiB for an export
 # digest: fcfad87fb278271c192e8b3891defd9a5e61b4a1968c944c57db39ae602a336b until the rows are counted, then that of the job with all values
