@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/internal/huge"
 	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
@@ -269,6 +270,6 @@ func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
 func reserve(b *block.Batch, n, values, records int) {
 	most := min(n*values/max(1, records), sampleValues)
 	most += most / 32
-	b.Keys = make([]shard.Key, 0, most)
-	b.Weights = make([]float32, 0, most)
+	b.Keys = huge.Make[shard.Key](most)[:0]
+	b.Weights = huge.Make[float32](most)[:0]
 }

@@ -55,8 +55,11 @@ func Add(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifact, 
 	if j.Spec.From != nil {
 		s.work = int64(r.Splits["train"])
 	}
+	// The baseline begins first, because it is prepared and fitted on one core.
+	prepared := prepareBaseline(ctx, r, j, trained, s)
+	defer prepared() // compare may fail before it waits
 	segmented := beginSegments(ctx, r, a, trained, s)
-	compared := compare(ctx, r, j, a, trained, s)
+	compared := compare(ctx, r, a, trained, s, prepared)
 	err = cmp.Or(segmented(), compared, addLoggedOrder(ctx, r, trained.Spec.Data))
 	r.Warnings = append(r.Warnings, newIDWarnings(r, j)...)
 	return errors.Join(err, data.Close())
@@ -94,9 +97,54 @@ func (s *samples) held(ctx context.Context, split string) (_ *dataset.Sample, er
 	return s.drawn[split], err
 }
 
-// compare adds the feature importance and the linear baseline.
-func compare(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifact, trained *job.Job, data *samples) (err error) {
-	splits := slices.DeleteFunc([]string{"valid", "test"}, func(split string) bool { q, ok := r.Measured()[split]; return !ok || !q.Informative() })
+// training returns the sample on which the linear baseline is trained.
+func (s *samples) training(ctx context.Context, d job.Data) (*dataset.Sample, error) {
+	rows := int64(float64(s.rows["train"]) / max(d.NegativeRate, 1e-9))
+	fields := int64(len(d.ResolvedFields()))
+	want := min(s.work/2, trainMax, trainValuesMax/fields)
+	if want < rows {
+		want = min(want, sampledValuesMax/fields)
+	}
+	return s.Sample(ctx, "train", rows, max(trainMin, want))
+}
+
+// comparedSplits returns those on which the model has scores that can be compared.
+func comparedSplits(r *report.Result) []string {
+	return slices.DeleteFunc([]string{"valid", "test"}, func(split string) bool { q, ok := r.Measured()[split]; return !ok || !q.Informative() })
+}
+
+// prepareBaseline draws the training records of the linear baseline, and prepares them beside the caller. wait returns nil if the
+// job gets no baseline.
+func prepareBaseline(ctx context.Context, r *report.Result, j, trained *job.Job, data *samples) (wait func() (*baseline, error)) {
+	d, splits := trained.Spec.Data, comparedSplits(r)
+	if len(splits) == 0 || j.Spec.From != nil || len(d.Tasks)+len(d.Dense) > 0 { // it would see less than the model, or predict something else
+		return func() (*baseline, error) { return nil, nil }
+	}
+	var train *dataset.Sample
+	var err error
+	if d.Holdout != nil { // the first sample from the training files chooses the files of all others
+		_, err = data.held(ctx, cmp.Or(segmentedSplit(r, trained), splits[0]))
+	}
+	if err == nil {
+		train, err = data.training(ctx, d)
+	}
+	var l *baseline
+	built := beside(func() error {
+		if err == nil && bothLabels(train.Labels()) {
+			l = newBaseline(train.All())
+			l.whole = train.Whole
+		}
+		return err
+	})
+	return func() (*baseline, error) {
+		err := built()
+		return l, err
+	}
+}
+
+// compare adds the feature importance, and the linear baseline if one is prepared.
+func compare(ctx context.Context, r *report.Result, a *export.Artifact, trained *job.Job, data *samples, prepared func() (*baseline, error)) (err error) {
+	splits := comparedSplits(r)
 	if len(splits) == 0 {
 		return nil
 	}
@@ -104,41 +152,26 @@ func compare(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifa
 	if err != nil {
 		return err
 	}
-	d, work := trained.Spec.Data, data.work
 	held := map[string]*dataset.Sample{}
 	for _, split := range splits {
 		if held[split], err = data.held(ctx, split); err != nil {
 			return err
 		}
 	}
-	// The baseline is fitted on one core, so the two go side by side.
 	measured := beside(func() (err error) {
-		r.Importance, err = importance(ctx, m, splits[0], held[splits[0]], work)
+		r.Importance, err = importance(ctx, m, splits[0], held[splits[0]], data.work)
 		return err
 	})
 	defer func() { err = cmp.Or(measured(), err) }()
-	if j.Spec.From != nil || len(d.Tasks)+len(d.Dense) > 0 { // the baseline would see less than the model, or predict something else
-		return nil
-	}
-	rows := int64(float64(r.Splits["train"]) / max(d.NegativeRate, 1e-9))
-	fields := int64(len(d.ResolvedFields()))
-	want := min(work/2, trainMax, trainValuesMax/fields)
-	if want < rows {
-		want = min(want, sampledValuesMax/fields)
-	}
-	train, err := data.Sample(ctx, "train", rows, max(trainMin, want))
-	if err != nil {
+	l, err := prepared()
+	if l == nil {
 		return err
 	}
-	return addLinear(ctx, r, m, train, maps.Clone(held), measured)
+	return addLinear(ctx, r, m, l, maps.Clone(held), measured)
 }
 
 // addLinear trains the linear baseline and compares the model with it. measured waits for the importance.
-func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dataset.Sample, held map[string]*dataset.Sample, measured func() error) error {
-	if !bothLabels(train.Labels()) {
-		return nil
-	}
-	l := newBaseline(train.All())
+func addLinear(ctx context.Context, r *report.Result, m *probe.Model, l *baseline, held map[string]*dataset.Sample, measured func() error) error {
 	maps.DeleteFunc(held, func(_ string, s *dataset.Sample) bool { return !bothLabels(s.Labels()) })
 	var valid func() (eval.Result, error)
 	if s := held["valid"]; s != nil {
@@ -167,7 +200,7 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dat
 		c.Linear, c.Constant = &report.Scores{AUC: linear.AUC, LogLoss: linear.LogLoss}, report.ConstantScores(linear.MeanLabel)
 		compared[split] = c
 	}
-	r.AddLinear(report.Linear{Samples: uint64(len(train.Labels())), Sampled: !train.Whole, L2: penalty}, compared, m.Job.Spec.Model.Name)
+	r.AddLinear(report.Linear{Samples: uint64(len(l.Records)), Sampled: !l.whole, L2: penalty}, compared, m.Job.Spec.Model.Name)
 	return nil
 }
 

@@ -30,6 +30,8 @@ type baseline struct {
 	feature       numbering.Keys
 	keys, ones    linear.Features
 	weights, bias []float32
+	// whole says that it is trained on all records of the split.
+	whole bool
 }
 
 func newBaseline(b *dataset.Batch) *baseline {

@@ -220,12 +220,21 @@ func (g *Segments) findTexts(ctx context.Context, d job.Data, columns []string, 
 	return true
 }
 
+// segmentedSplit returns the split on which the segments of a result are measured, or "" if it gets none.
+func segmentedSplit(r *report.Result, j *job.Job) string {
+	if r.Calibration == nil || !j.Head().Plain {
+		return ""
+	}
+	return r.Calibration.Split
+}
+
 // beginSegments adds the calibration by segment to a result, beside the caller. j is the job of the exported model.
 func beginSegments(ctx context.Context, r *report.Result, a *export.Artifact, j *job.Job, data *samples) (wait func() error) {
-	if r.Calibration == nil || !j.Head().Plain {
+	split := segmentedSplit(r, j)
+	if split == "" {
 		return func() error { return nil }
 	}
-	sample, err := data.held(ctx, r.Calibration.Split) // only one goroutine may draw samples
+	sample, err := data.held(ctx, split) // only one goroutine may draw samples
 	if err != nil {
 		return func() error { return err }
 	}

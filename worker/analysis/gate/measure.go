@@ -136,11 +136,14 @@ func (e *examination) measure(ctx context.Context, of job.Data, p period, score 
 		e.note(unfit)
 		return m, err
 	}
-	if err := e.countUnknown(m, by, sample); err != nil || !score || len(e.shared) == 0 {
-		return m, err
+	var uncounted error
+	beside.Go(func() { uncounted = e.countUnknown(m, by, sample) })
+	var scores *scored
+	if score && len(e.shared) > 0 {
+		scores, err = e.score(ctx, by, sample)
 	}
-	scores, err := e.score(ctx, by, sample)
-	if err == nil {
+	beside.Wait()
+	if err = cmp.Or(uncounted, err); err == nil && scores != nil {
 		m.setScores(scores)
 	}
 	return m, err
