@@ -12,8 +12,11 @@ import (
 // keyBytes is what a value takes in the decoded data.
 const keyBytes = 8
 
+// reportBytes is about what the command takes for the samples of the publishing gate and the report.
+const reportBytes = 384 << 20
+
 // Fits begins what FitMemory says if there is enough memory.
-const Fits = "needs up to"
+const Fits = "needs about"
 
 // FitMemory takes fewer workers when the rows that are shuffled together do not fit into
 // the memory of all of them, unless insist says that their number was asked for, and
@@ -40,9 +43,10 @@ func FitMemory(j *job.Job, memory uint64, insist bool) string {
 	}
 	if has() >= need {
 		if said == "" {
-			decoding := uint64(c.Workers) * dataset.DecodingBytes(fields)
-			said = fmt.Sprintf(Fits+" %s of memory beside the rows of the model; this machine has %s",
-				show.Bytes(int64(plan.Need(need, c.Workers, c.PS+2)+decoding)), show.Bytes(int64(memory)))
+			least := plan.Need(need, c.Workers, c.PS+2)
+			most := mostMemory(c, max(need, min(has(), uint64(d.CacheBytes))), fields)
+			said = fmt.Sprintf(Fits+" %s of memory beside the rows of the model, and takes up to %s of this machine's %s",
+				show.Bytes(int64(least)), show.Bytes(int64(min(most, memory))), show.Bytes(int64(memory)))
 		}
 		return said
 	}
@@ -51,4 +55,9 @@ func FitMemory(j *job.Job, memory uint64, insist bool) string {
 	}
 	return said + fmt.Sprintf("With %s of memory a worker keeps %s of the up to %s of rows that are shuffled together, and reads the others again and again, which is slow: more memory helps, or fewer workers",
 		show.Bytes(int64(memory)), show.Bytes(int64(has())), show.Bytes(int64(need)))
+}
+
+// mostMemory is what a run takes once its workers' caches have so many bytes each. The command decodes records too.
+func mostMemory(c *job.Cluster, cache uint64, values int) uint64 {
+	return plan.Need(cache, c.Workers, c.PS+2) + uint64(c.Workers+1)*dataset.DecodingBytes(values) + reportBytes
 }

@@ -18,7 +18,7 @@ func TestLittleMemoryTakesFewerWorkers(t *testing.T) {
 		said    string
 	}{
 		{0, false, 3, ""},
-		{16 << 30, false, 3, "needs up to 1.6 GiB of memory"},
+		{16 << 30, false, 3, "needs about 1.5 GiB of memory beside the rows of the model, and takes up to 4.7 GiB"},
 		{1 << 30, false, 1, "1 of 3 workers are started"},
 		{1 << 30, true, 3, "again and again"},
 		{400 << 20, false, 1, "again and again"},
