@@ -156,10 +156,10 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if train.OneServer(j, given) && f.verbose {
 				a.tellRun(&f, "%s: one parameter server, because copies on the same disk protect nothing; --replicas 3 makes three", j.Metadata.Name)
 			}
-			if processors := runtime.GOMAXPROCS(0); train.OneWorker(j, given, processors) && f.verbose {
-				a.tellRun(&f, "%s: one worker, which is the fastest with %d processors", j.Metadata.Name, processors)
+			if train.OneWorker(j, given) && f.verbose {
+				a.tellRun(&f, "%s: one worker, which is the fastest with %d processors", j.Metadata.Name, runtime.GOMAXPROCS(0))
 			}
-			train.OneShard(cmd.Context(), j, runtime.GOMAXPROCS(0))
+			train.OneShard(cmd.Context(), j)
 			if f.restore != "" {
 				if len(j.Spec.Train.Seeds) > 0 {
 					return fault.Input(errors.New("--restore begins with one model: give one seed"))

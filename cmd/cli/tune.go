@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -216,7 +215,7 @@ func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error
 		return nil
 	}
 	train.OneServer(j, given)
-	train.OneWorker(j, given, runtime.GOMAXPROCS(0))
+	train.OneWorker(j, given)
 	train.FitMemory(j, ps.MachineMemory(), cmd.Flags().Changed("workers"))
 	c := j.Spec.Cluster
 	t.OwnCheckpoints = true

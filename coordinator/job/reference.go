@@ -143,7 +143,7 @@ var jobRules = map[string]rule{
 
 	"spec.cluster":                means("The size of the cluster. These settings do not affect the trained model."),
 	"spec.cluster.outage_minutes": means("How many minutes the job [waits for an object store or a volume](object-stores.md#outages) before it fails.").in(0, 1<<20).byDefault("`360`"),
-	"spec.cluster.workers":        means("The number of worker processes, which read the data and compute gradients. If it is left out, `fathom run` starts only one on a machine with one or two CPUs.").in(1, 1024),
+	"spec.cluster.workers":        means("The number of worker processes, which read the data and compute gradients. If it is left out, `fathom run` starts only one.").in(1, 1024),
 	"spec.cluster.ps":             means("The number of parameter servers. If the job sets neither `ps` nor `replicas`, `fathom run` starts only one, because replicas on a single disk add no safety.").in(1, 1024),
 	"spec.cluster.replicas":       means("The number of copies of each shard, kept on different servers: 1, 3 or 5. With 3, training survives the loss of any one server.").in(1, 5).byDefault("`3`, or `1` if `ps` is below 3"),
 	"spec.cluster.shards":         means("The number of partitions of the parameters. Each shard is replicated as one Raft group. It does not affect the model, and `fathom reshard` changes it while the job runs.").in(1, ShardsMax).byDefault("one per server and at least 4; [more for large tables, and one for a small local job](scaling.md#shards)"),

@@ -37,28 +37,22 @@ func OnStandingCluster(j *job.Job, given job.Given) *job.Job {
 	return &open
 }
 
-// processorsOfOne is up to how many processors a local job has one worker and one shard. They keep only a few of those
-// busy, but more workers or shards add more work than they take over.
-const processorsOfOne = 32
-
-// OneWorker gives a job that says nothing of its workers a single one except on a very large
-// machine, and reports whether it did. It has threads for all processors, and what several workers pull, read
-// and add up each for itself is done once: DeepFM on Frappe is a third faster. The model is the same.
-func OneWorker(j *job.Job, given job.Given, processors int) bool {
-	if given["spec.cluster.workers"] || processors > processorsOfOne || j.Spec.Cluster.Workers == 1 {
+// OneWorker gives a job that says nothing of its workers a single one, and reports whether it did. That worker has threads for
+// all processors, and what several would pull, read and add up each for itself is done once. The model is the same.
+func OneWorker(j *job.Job, given job.Given) bool {
+	if given["spec.cluster.workers"] || j.Spec.Cluster.Workers == 1 {
 		return false
 	}
 	j.Spec.Cluster.Workers = 1
 	return true
 }
 
-// One shard serves training files of up to smallDataBytes. With up to processorsOfOne, it serves up to
-// mediumDataBytes. Beyond that, a snapshot would need too much memory.
-const smallDataBytes, mediumDataBytes = 16 << 20, 4 << 30
+// oneShardBytes bounds the training files that a single shard serves. Beyond that, a snapshot would need too much memory.
+const oneShardBytes = 4 << 30
 
 // OneShard gives a job whose servers all hold the whole model a single shard where that is faster, unless it names a
 // number. A single shard needs fewer calls, and without replicas no log. The model is the same.
-func OneShard(ctx context.Context, j *job.Job, processors int) {
+func OneShard(ctx context.Context, j *job.Job) {
 	d := j.Spec.Data
 	if !j.ShardsOpen() || j.Spec.Cluster.PS > j.Spec.Cluster.Replicas || j.Spec.From != nil || bucket.IsURL(d.Root) || slices.ContainsFunc(d.Train, bucket.IsURL) {
 		return
@@ -68,7 +62,7 @@ func OneShard(ctx context.Context, j *job.Job, processors int) {
 	for _, f := range files {
 		bytes += f.Size
 	}
-	if bytes > 0 && (bytes <= smallDataBytes || bytes <= mediumDataBytes && processors <= processorsOfOne) {
+	if bytes > 0 && bytes <= oneShardBytes {
 		*j = *j.WithShards(1)
 	}
 }

@@ -32,25 +32,23 @@ data: {format: synthetic, synthetic: {train_rows: 1000, numeric: 2}}}}`
 	}
 }
 
-func TestOneWorkerWithFewProcessors(t *testing.T) {
+func TestOneWorkerUnlessTheJobAsksForMore(t *testing.T) {
 	t.Parallel()
 	const text = `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: small}, spec: {model: {name: lr},
 data: {format: synthetic, synthetic: {train_rows: 1000, numeric: 2}}}}`
 	for _, c := range []struct {
-		set                 string
-		processors, workers int
+		set     string
+		workers int
 	}{
-		{"spec.cluster.ps=1", 2, 1},
-		{"spec.cluster.ps=1", 16, 1},
-		{"spec.cluster.ps=1", 64, 2},
-		{"spec.cluster.workers=3", 2, 3},
+		{"spec.cluster.ps=1", 1},
+		{"spec.cluster.workers=3", 3},
 	} {
 		j, given, err := job.ParseGiven("job.yaml", []byte(text), []string{c.set})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if OneWorker(j, given, c.processors); j.Spec.Cluster.Workers != c.workers {
-			t.Errorf("%s, %d processors: %d workers, want %d", c.set, c.processors, j.Spec.Cluster.Workers, c.workers)
+		if OneWorker(j, given); j.Spec.Cluster.Workers != c.workers {
+			t.Errorf("%s: %d workers, want %d", c.set, j.Spec.Cluster.Workers, c.workers)
 		}
 	}
 }
@@ -60,18 +58,21 @@ func TestOneShardForLittleData(t *testing.T) {
 	const text = `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: small}, spec: {model: {name: lr},
 data: {format: csv, train: [train.csv], label: y, fields: [{name: x}]}}}`
 	for _, c := range []struct {
-		set                       string
-		bytes, processors, shards int
+		set    string
+		bytes  int64
+		shards int
 	}{
-		{"spec.cluster.ps=1", smallDataBytes, 64, 1},
-		{"spec.cluster.ps=1", smallDataBytes + 1, 64, 4},
-		{"spec.cluster.ps=1", smallDataBytes + 1, 16, 1},
-		{"spec.cluster.ps=3", 100, 2, 1},
-		{"spec.cluster.ps=4", 100, 2, 4},
-		{"spec.cluster.shards=2", 100, 2, 2},
+		{"spec.cluster.ps=1", oneShardBytes, 1},
+		{"spec.cluster.ps=1", oneShardBytes + 1, 4},
+		{"spec.cluster.ps=3", 100, 1},
+		{"spec.cluster.ps=4", 100, 4},
+		{"spec.cluster.shards=2", 100, 2},
 	} {
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "train.csv"), make([]byte, c.bytes), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, "train.csv"), nil, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Truncate(filepath.Join(dir, "train.csv"), c.bytes); err != nil { // a hole takes no room
 			t.Fatal(err)
 		}
 		j, given, err := job.ParseGiven("job.yaml", []byte(text), []string{c.set, "spec.data.root=" + dir})
@@ -79,7 +80,7 @@ data: {format: csv, train: [train.csv], label: y, fields: [{name: x}]}}}`
 			t.Fatal(err)
 		}
 		OneServer(j, given)
-		if OneShard(t.Context(), j, c.processors); j.Spec.Cluster.Shards != c.shards {
+		if OneShard(t.Context(), j); j.Spec.Cluster.Shards != c.shards {
 			t.Errorf("%s, %d bytes: %d shards, want %d", c.set, c.bytes, j.Spec.Cluster.Shards, c.shards)
 		}
 	}
