@@ -29,7 +29,7 @@ SOURCES = "go"  # the folder of the Go module in a source distribution
 def go_sources(repository: Path) -> Iterator[Path]:
     """Yield the files that the binary is built from."""
     yield from (repository / name for name in ("go.mod", "go.sum", "LICENSE"))
-    for folder in ("cmd", "compute", "coordinator", "deploy", "internal", "proto", "ps", "shard", "worker"):
+    for folder in ("cmd", "compute", "coordinator", "deploy", "proto", "ps", "shard", "worker"):
         for parent, folders, names in os.walk(repository / folder):
             folders[:] = sorted(set(folders) - {"python", "testdata"})
             for file in (Path(parent, name) for name in sorted(names) if re.search(r"(?<!_test)\.(go|s|h|pgo)$", name)):

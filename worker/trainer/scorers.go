@@ -16,7 +16,10 @@ const scorersMax, rankersMax = 32, 8
 // scoringThreads returns how many pieces the caller should score at once.
 func scoringThreads() int { return min(gemm.Threads(), scorersMax) }
 
-// Team has a Scorer of one model for each thread of a parallel map.
+// Ordered is the parallel map through which everything is scored. The commands cannot import its package.
+type Ordered[P any] = parallel.Ordered[P]
+
+// Team has a Scorer of one model for each thread of an Ordered map.
 type Team struct{ scorers []*Scorer }
 
 // Team returns one for as many threads as the caller should use. The first has s, which keeps the others for the next time.

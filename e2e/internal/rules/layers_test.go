@@ -139,8 +139,7 @@ var layers = map[string][]string{
 	"worker/internal/huge":             {},
 	"worker/internal/radix":            {},
 	"worker/internal/nearest":          {"worker/internal/huge", "compute/kernel"},
-	"worker/internal/parallel":         {"internal/ordered"},
-	"internal/ordered":                 {"compute/gemm"},
+	"worker/internal/parallel":         {"compute/gemm"},
 	"coordinator/frontier":             {"compute/kernel", "ps/checkpoint", "compute/eval", "coordinator/job"},
 	"worker/analysis/internal/distill": {"worker/internal/parallel", "worker/analysis/internal/numbering", "worker/artifact", "worker/artifact/untrained", "shard", "compute/embedding", "worker/dataset", "coordinator/job", "compute/optim", "compute/gemm", "compute/kernel", "coordinator/frontier", "worker/trainer", "worker/analysis/probe", "ps/client", "compute/model", "compute/random"},
 	"deploy/plan":                      {"coordinator/job"},
@@ -212,7 +211,7 @@ var layers = map[string][]string{
 	"cmd/internal/analysis/quantize": {"worker/analysis/budget", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
 	"cmd/internal/analysis/diagnose": {"worker/analysis/linear", "coordinator/report", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "worker/analysis/matrix", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
 		"worker/dataset", "worker/trainer"},
-	"cmd/internal/inference/predict": {"internal/ordered", "compute/kernel", "worker/analysis/probe", "worker/analysis/explain", "worker/scoring/engine", "proto/fault", "ps/newfile", "worker/artifact", "coordinator/report", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
+	"cmd/internal/inference/predict": {"compute/kernel", "worker/analysis/probe", "worker/analysis/explain", "worker/scoring/engine", "proto/fault", "ps/newfile", "worker/artifact", "coordinator/report", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
 		"worker/dataset", "worker/trainer"},
 	// untrained writes models with random weights, for tests and measurements.
 	"worker/artifact/untrained": {"worker/artifact", "compute/embedding", "compute/model", "compute/random", "coordinator/job", "ps/export", "ps/fsm", "ps/table", "shard", "worker/dataset"},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/fathom-train/fathom/internal/ordered"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
@@ -54,7 +53,7 @@ func (x *explaining) explain(ctx context.Context, split *dataset.Split, c *piece
 		return err
 	}
 	c.explanations = make([][]trainer.Explanation, c.N)
-	return ordered.Map[struct{}]{Threads: min(c.N, x.scorers.Threads()), Read: ordered.Count[struct{}](c.N), Work: func(ctx context.Context, thread, i int, _ *struct{}) error {
+	return trainer.Ordered[struct{}]{Threads: x.scorers.Threads(), Pieces: c.N, Work: func(ctx context.Context, thread, i int, _ *struct{}) error {
 		scorer, err := x.scorers.Of(thread)
 		if err != nil {
 			return err

@@ -9,7 +9,6 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/internal/ordered"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/analysis/explain"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
@@ -88,7 +87,7 @@ const segmentThreads = 4
 
 func (s *scoring) run(ctx context.Context) error {
 	pieces := (s.end - s.first + probe.PieceRows - 1) / probe.PieceRows
-	m := ordered.Map[piece]{Threads: int(min(int64(s.own.Threads()), pieces)), Work: s.work}
+	m := trainer.Ordered[piece]{Threads: int(min(int64(s.own.Threads()), pieces)), Work: s.work}
 	if s.explaining != nil { // a single record is then work enough for a thread
 		m.Threads = 1
 	}

@@ -12,10 +12,10 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/internal/ordered"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // Retrieval runs a two-tower model on the records of files. It goes through the engine of fathom serve, and so has its results.
@@ -89,7 +89,7 @@ func (r *Retrieval) each(ctx context.Context, columns []string, work func(contex
 		r.Unmatched += c.unmatched
 		return take(c)
 	}
-	m := ordered.Map[retrieved]{Threads: threads(), Read: read, Stages: []func(int, *retrieved) error{count}}
+	m := trainer.Ordered[retrieved]{Threads: threads(), Read: read, Stages: []func(int, *retrieved) error{count}}
 	m.Work = func(ctx context.Context, _, _ int, c *retrieved) error { return work(ctx, c) }
 	return r.located(m.Run(ctx))
 }

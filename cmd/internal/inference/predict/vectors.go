@@ -15,10 +15,10 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/internal/ordered"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // Vectors are the embeddings that a model has learned for values of one field.
@@ -188,7 +188,7 @@ func (v *Vectors) each(ctx context.Context, work func(context.Context, *embedded
 	defer stop()
 	records, _ := v.data.Split("test") // OpenScoring has opened it
 	escape := v.Formulas.Escape
-	return ordered.Map[embedded]{Threads: threads(), Read: func(i int, c *embedded) error {
+	return trainer.Ordered[embedded]{Threads: threads(), Read: func(i int, c *embedded) error {
 		left := records.Rows() - int64(i)*embeddedRows
 		if left <= 0 {
 			return io.EOF

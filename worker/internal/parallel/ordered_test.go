@@ -1,4 +1,4 @@
-package ordered
+package parallel
 
 import (
 	"context"
@@ -13,13 +13,9 @@ import (
 	"github.com/fathom-train/fathom/compute/gemm"
 )
 
-func inOrder[P any](ctx context.Context, n, threads int, work func(context.Context, int, int, *P) error, stages ...func(int, *P) error) error {
-	return Map[P]{Threads: min(threads, n), Read: Count[P](n), Work: work, Stages: stages}.Run(ctx)
-}
-
 func TestPiecesAreReadOneAtATimeUpToAnError(t *testing.T) {
 	failure, read, taken := errors.New("the file is cut short"), 0, 0
-	err := Map[int]{Threads: 5, Read: func(_ int, piece *int) error {
+	err := Ordered[int]{Threads: 5, Read: func(_ int, piece *int) error {
 		*piece = read
 		runtime.Gosched()
 		read++
@@ -39,7 +35,7 @@ func TestPiecesAreReadOneAtATimeUpToAnError(t *testing.T) {
 }
 
 // Pieces and stages fail at random places. The error, and what the last stage has seen, must be those of a plain loop.
-func TestAMapDoesWhatAPlainLoopDoes(t *testing.T) {
+func TestAnOrderedMapDoesWhatAPlainLoopDoes(t *testing.T) {
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		n, threads, stages := r.IntN(60), 1+r.IntN(9), r.IntN(4)
@@ -77,7 +73,7 @@ func TestAMapDoesWhatAPlainLoopDoes(t *testing.T) {
 			})
 		}
 		inUse := make([]atomic.Bool, threads)
-		err := inOrder(t.Context(), n, threads, func(_ context.Context, thread, i int, result *[2]int) error {
+		err := InOrder(t.Context(), n, threads, func(_ context.Context, thread, i int, result *[2]int) error {
 			if inUse[thread].Swap(true) {
 				t.Errorf("seed %d: thread %d has two pieces at once", seed, thread)
 			}
@@ -94,11 +90,11 @@ func TestAMapDoesWhatAPlainLoopDoes(t *testing.T) {
 	}
 }
 
-func TestAMapLooksAheadByTwoPiecesForEachThread(t *testing.T) {
+func TestAnOrderedMapLooksAheadByTwoPiecesForEachThread(t *testing.T) {
 	const threads = 3
 	var started atomic.Int64
 	full := make(chan struct{})
-	err := inOrder(t.Context(), 100, threads, func(_ context.Context, _, i int, _ *int) error {
+	err := InOrder(t.Context(), 100, threads, func(_ context.Context, _, i int, _ *int) error {
 		if started.Add(1) == 2*threads {
 			close(full)
 		}
@@ -119,7 +115,7 @@ func TestAMapLooksAheadByTwoPiecesForEachThread(t *testing.T) {
 
 func TestAnErrorCancelsTheLaterPieces(t *testing.T) {
 	waiting, failure := make(chan struct{}), errors.New("the first piece has failed")
-	err := inOrder(t.Context(), 2, 2, func(ctx context.Context, _, i int, _ *int) error {
+	err := InOrder(t.Context(), 2, 2, func(ctx context.Context, _, i int, _ *int) error {
 		if i == 0 {
 			<-waiting
 			return failure
@@ -133,9 +129,9 @@ func TestAnErrorCancelsTheLaterPieces(t *testing.T) {
 	}
 }
 
-func TestCancellationEndsAMap(t *testing.T) {
+func TestCancellationEndsAnOrderedMap(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	err := inOrder(ctx, 1<<40, 4, func(context.Context, int, int, *int) error { return nil }, func(i int, _ *int) error {
+	err := InOrder(ctx, 1<<40, 4, func(context.Context, int, int, *int) error { return nil }, func(i int, _ *int) error {
 		if i == 20 {
 			cancel()
 		}
@@ -150,7 +146,7 @@ func TestNestedMapsShareTheThreads(t *testing.T) {
 	defer gemm.SetThreads(gemm.Threads())
 	gemm.SetThreads(12)
 	for pieces, want := range map[int]int{1: 12, 4: 3, 100: 1} {
-		err := inOrder(t.Context(), pieces, gemm.Threads(), func(context.Context, int, int, *int) error {
+		err := InOrder(t.Context(), pieces, gemm.Threads(), func(context.Context, int, int, *int) error {
 			if got := gemm.Threads(); got != want {
 				return fmt.Errorf("each of %d pieces has %d threads, want %d", pieces, got, want)
 			}
