@@ -23,8 +23,8 @@ const WorthGain = 1.1
 
 // atDepth is the law with a pipeline. The stages of several steps overlap, so other threads have work during a serial section.
 func (l coreLaw) atDepth(depth int) coreLaw {
-	l.serial /= 1 + l.overlap*float64(depth)
-	l.byLane /= 1 + l.overlap*float64(depth)
+	l.serial /= 1 + float64(l.overlap*float64(depth))
+	l.byLane /= 1 + float64(l.overlap*float64(depth))
 	return l
 }
 
@@ -34,13 +34,13 @@ func (l coreLaw) busy(cores int) float64 { return min(max(1, float64(cores)), l.
 // gain is how many times as fast as one core so many are.
 func (l coreLaw) gain(cores int) float64 {
 	n := l.busy(cores)
-	return n / (1 + l.serial*(n-1))
+	return n / (1 + float64(l.serial*(n-1)))
 }
 
 // compute is the time in which a worker with so many cores and lanes does the CPU seconds of its products and of the rest.
 func (l coreLaw) compute(products, rest float64, cores int, lanes float64) float64 {
 	n := l.busy(cores)
-	return products/n + rest/l.gain(cores) + l.byLane*rest*(1/min(n, lanes)-1/n)
+	return products/n + rest/l.gain(cores) + float64(l.byLane*rest*(1/min(n, lanes)-1/n))
 }
 
 // coresFor is the least number of cores that have this gain, or the most that are of use if that is less.
