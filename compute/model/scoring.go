@@ -1,6 +1,10 @@
 package model
 
-import "github.com/fathom-train/fathom/compute/layer"
+import (
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/layer"
+)
 
 // Weights are the tensors that models with OnlyScores share.
 type Weights = layer.Weights
@@ -65,4 +69,21 @@ func repeat(buf, row []float32, n int) []float32 {
 		copy(buf[at:], buf[:at])
 	}
 	return buf
+}
+
+// Activations returns how many numbers the inputs of a model and the results of its blocks have for one sample, with full histories.
+func Activations(m Model) (numbers int) {
+	net := networkOf(m)
+	values := slices.Clone(net.sources)
+	for _, b := range net.nodes {
+		values = append(values, b.out)
+	}
+	for _, v := range values {
+		if v.history != nil {
+			numbers += v.history.Last * v.width()
+		} else {
+			numbers += v.width()
+		}
+	}
+	return numbers
 }

@@ -38,6 +38,7 @@ func (t *Trainer) EvaluateBlocks(ctx context.Context, split string, version uint
 			return err
 		}
 		c.cache = t.recordCache(version)
+		c.threads = min(c.threads, scorersThatFit(t.scoringBytes(int(c.pieceRows()), true)))
 	}
 	var ranges []Range
 	ends := make([]int, len(blocks)) // of their ranges
@@ -142,18 +143,25 @@ func (t *Trainer) score(s *slot, head *model.Head) []float32 {
 // each other either.
 const scoredSamples = 240
 
+// scoresInSpans reports whether the slots are indexed and the model has no histories.
+func (t *Trainer) scoresInSpans() bool { return t.lines != nil && len(t.input) == len(t.columns) }
+
+// spanSamples returns how many samples one thread then takes through the model at a time.
+func (t *Trainer) spanSamples() int {
+	if t.separate != nil {
+		return t.separate.PieceSamples()
+	}
+	return scoredSamples
+}
+
 // gatherAndScore is gather and score. The samples of an indexed slot go through the model a few at a time, so that their
 // values stay in a near cache.
 func (t *Trainer) gatherAndScore(s *slot, head *model.Head) []float32 {
-	if histories := len(t.input) > len(t.columns); t.lines == nil || histories || s.shared > 0 || s.context != nil {
+	if !t.scoresInSpans() || s.shared > 0 || s.context != nil {
 		t.gather(s, false)
 		return t.score(s, head)
 	}
-	size := scoredSamples
-	if t.separate != nil {
-		size = t.separate.PieceSamples()
-	}
-	size = min(evalRows, size*gemm.Threads())
+	size := min(evalRows, t.spanSamples()*gemm.Threads())
 	t.lines.load(s)
 	t.logits = t.logits[:0]
 	for lo := 0; lo < s.data.N; lo += size {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/internal/parallel"
@@ -14,7 +15,7 @@ import (
 // depend on it.
 const evalRows = 2048
 
-// pullersMin is the least number of threads of a scan. With fewer, a single core would be idle during every pull.
+// pullersMin is the least number of threads of a scan, memory permitting. With fewer, a single core would be idle during every pull.
 const pullersMin = 3
 
 // Range is the rows [Lo, Hi) of a split.
@@ -50,7 +51,8 @@ func (t *Trainer) openScan(ctx context.Context, split string, version uint64) (*
 	if !ok {
 		return nil, fmt.Errorf("the data have no %s split", split)
 	}
-	c := &scan{t: t, split: split, data: data, version: version, dense: &denseSet{values: t.takeDense()}, threads: max(pullersMin, scoringThreads())}
+	c := &scan{t: t, split: split, data: data, version: version, dense: &denseSet{values: t.takeDense()}}
+	c.threads = min(max(pullersMin, gemm.Threads()), scorersThatFit(t.scoringBytes(evalRows, true)))
 	if err := t.cfg.Weights.Pull(ctx, version, nil, c.dense.values); err != nil {
 		c.close()
 		return nil, err

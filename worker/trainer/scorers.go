@@ -5,16 +5,33 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
-// Every thread that scores has a network with buffers of its own, so their number is bounded. One that ranks a catalog has far
-// larger buffers. Any further cores share the matrix products.
-const scorersMax, rankersMax = 32, 8
+// Every thread that scores has a network with buffers of its own, so their number is bounded, and about their memory. One that
+// ranks a catalog has far larger buffers. Any further cores share the matrix products.
+const scorersMax, scorersBytes, rankersMax = 32, 384 << 20, 8
 
-// scoringThreads returns how many pieces the caller should score at once.
-func scoringThreads() int { return min(gemm.Threads(), scorersMax) }
+// scoredValueBytes is about what a value of a record takes while it is scored: in the batch, in the index, and its share of the rows.
+const scoredValueBytes = 80
+
+// scorersThatFit returns how many threads may score if each takes so many bytes.
+func scorersThatFit(bytes int) int { return min(max(scorersBytes/max(bytes, 1), 1), scorersMax) }
+
+// scoringBytes estimates the memory of a thread that scores so many rows. It pulls them, unless it has a cache of rows.
+func (t *Trainer) scoringBytes(rows int, pulls bool) int {
+	samples := rows
+	if pulls && t.scoresInSpans() {
+		samples = min(rows, t.spanSamples())
+	}
+	numbers := 2 * model.Activations(t.net) // the blocks have buffers beside their results
+	for _, width := range t.cfg.Job.Spec.Model.Hidden {
+		numbers += width
+	}
+	return 4*samples*numbers + scoredValueBytes*rows*t.cfg.Job.Spec.Data.TypicalValues()
+}
 
 // Ordered is the parallel map through which everything is scored. The commands cannot import its package.
 type Ordered[P any] = parallel.Ordered[P]
@@ -25,10 +42,19 @@ type Team struct{ scorers []*Scorer }
 // Team returns one for as many threads as the caller should use. The first has s, which keeps the others for the next time.
 func (s *Scorer) Team() Team {
 	if s.team == nil {
-		s.team = make([]*Scorer, scorersMax)
+		s.team = make([]*Scorer, s.fitting())
 		s.team[0] = s
 	}
-	return Team{s.team[:scoringThreads()]}
+	return Team{s.team[:min(len(s.team), gemm.Threads())]}
+}
+
+// fitting returns how many threads have room, each for all members of an ensemble.
+func (s *Scorer) fitting() int {
+	bytes := s.t.scoringBytes(evalRows, s.rows == nil)
+	for _, other := range s.others {
+		bytes += other.t.scoringBytes(evalRows, other.rows == nil)
+	}
+	return scorersThatFit(bytes)
 }
 
 // Threads returns their number.
