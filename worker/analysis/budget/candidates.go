@@ -62,7 +62,7 @@ func closeAll(models ...*full) (err error) {
 }
 
 // Up to pointsMax points are computed at a time, as long as they fit into pointsBytes. A search seldom has use for more.
-const pointsMax, pointsBytes = 5, 512 << 20
+const pointsMax, pointsBytes = 5, 384 << 20
 
 func (c *candidates) pointsAtOnce() int {
 	return int(min(max(1, pointsBytes/cmp.Or(c.pointBytes.Load(), pointsBytes)), pointsMax))
@@ -251,10 +251,11 @@ func (c *candidates) probe(ctx context.Context, cuts string, m *full) (*probed, 
 	})
 }
 
-// forgetShape frees the rows that a shape has computed for the records. Otherwise the memory would grow with every shape.
+// forgetShape frees the rows and buffers with which a shape has computed the records. Otherwise the memory would grow with every shape.
 func (m *full) forgetShape() {
 	if m.trained != m {
 		m.Rows.Forget()
+		m.net.FreeCopies()
 	}
 }
 

@@ -28,6 +28,7 @@ func (c *candidates) finalOf(ctx context.Context, cuts string, shape *full) (*pr
 				return nil, err
 			}
 			m = m.shaped(n)
+			defer m.forgetShape()
 		}
 		tables, _, err := m.newTables(ctx)
 		if err != nil {

@@ -42,9 +42,12 @@ func together(steps ...func() error) error {
 	return err
 }
 
-// eachTable works on so many tables with all processors.
+// tablesAtOnce bounds the threads of one pass over the tables, and so its memory. Several candidates make such passes at a time.
+const tablesAtOnce = 8
+
+// eachTable works on so many tables side by side.
 func eachTable[T any](n int, f func(table int) (T, error)) ([]T, error) {
-	return parallel.Map(n, runtime.GOMAXPROCS(0), f)
+	return parallel.Map(n, min(runtime.GOMAXPROCS(0), tablesAtOnce), f)
 }
 
 // forEachTable is eachTable for work that has no result and cannot fail.

@@ -46,6 +46,7 @@ func NewExaminer(ctx context.Context, m *probe.Model, records *probe.Records) (*
 	if err != nil {
 		return nil, err
 	}
+	defer t.whole.FreeCopies()
 	pieces := min(len(records.Pieces), comparedRecords/probe.PieceRows)
 	for i := range pieces {
 		t.exams = append(t.exams, &batch{Batch: records.Pieces[i*len(records.Pieces)/pieces]})

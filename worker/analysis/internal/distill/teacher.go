@@ -83,6 +83,7 @@ func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set, how Less
 	if t, err = withoutRecords(m); err != nil {
 		return nil, err
 	}
+	defer t.whole.FreeCopies()
 	t.values = map[int]map[shard.Key]bool{}
 	train, _ := data.Split("train")
 	if err := t.readLessons(ctx, train); err != nil {

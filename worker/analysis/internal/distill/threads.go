@@ -59,3 +59,14 @@ func (n *Net) giveBack(own *Net) {
 	default:
 	}
 }
+
+// FreeCopies releases the buffers of the copies, for a model that is kept while it computes nothing.
+func (n *Net) FreeCopies() {
+	for {
+		select {
+		case <-n.idle:
+		default:
+			return
+		}
+	}
+}
