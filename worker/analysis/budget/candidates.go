@@ -171,7 +171,7 @@ func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p front
 	}
 	if one.Method == frontier.Full {
 		shown := cmp.Or(j.finalTest, &j.test)
-		p.Score = j.reported(*shown, shown.full)
+		p.Score = j.reported(*shown, copyOf(shown.full))
 		return p, m.describe(&p, cmp.Or(c.final, m).Artifact.Manifest)
 	}
 	tables, exported, err := c.tablesOf(ctx, one.Cuts, m)
