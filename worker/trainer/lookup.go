@@ -11,29 +11,55 @@ import (
 // Lookup says which values of a batch have no row.
 type Lookup struct{ fields []fieldLookup }
 
-// fieldLookup is the part of a Lookup for one field. It is empty if the model cannot tell.
-type fieldLookup struct {
-	// values counts the occurrences, and lack those of the ascending keys in lacking.
-	values, lack int64
-	lacking      []shard.Key
-	// first says for each record whether its first value lacks a row. It is empty if none does.
-	first []bool
+// Values are those of a batch in one field.
+type Values struct {
+	// Keys has each of them at least once, and Known says whether it has a row.
+	Keys  []shard.Key
+	Known []bool
+	// Only has for each record the place of its value in Keys, or -1 unless it has exactly one.
+	Only []int32
 }
 
-// Lacks reports whether the first value that a record has in a field has no row.
+// fieldLookup is the part of a Lookup for one field. It is empty if the model cannot tell.
+type fieldLookup struct {
+	Values
+	// The first distinct keys ascend. The others are the placeholders of empty histories.
+	distinct int
+	// occurrences counts the values, and lack those without a row.
+	occurrences, lack int64
+}
+
+// Values returns those of the batch b, which was looked up, in a field. If the model cannot tell, all count as known. Several
+// goroutines may call it for different fields.
+func (l *Lookup) Values(b *dataset.Batch, field int) *Values {
+	f := &l.fields[field]
+	if len(f.Only) == 0 {
+		scratch := lookers.Get().(*looker)
+		defer lookers.Put(scratch)
+		c := &scratch.untold
+		*c = column{field: field, keys: c.keys[:0], ends: grow(c.ends, b.N)}
+		c.add(b, 0, b.N)
+		scratch.unique.Build(c.keys)
+		f.setValues(c, &scratch.unique, slices.Repeat([]bool{true}, len(scratch.unique.Keys)), b)
+	}
+	return &f.Values
+}
+
+// Lacks reports whether a record has one value in a field, which has no row.
 func (l *Lookup) Lacks(field, record int) bool {
-	first := l.fields[field].first
-	return len(first) > 0 && first[record]
+	f := &l.fields[field]
+	return f.lack > 0 && f.Only[record] >= 0 && !f.Known[f.Only[record]]
 }
 
 func (f *fieldLookup) lacks(k shard.Key) bool {
-	_, found := slices.BinarySearch(f.lacking, k)
-	return found
+	at, found := slices.BinarySearch(f.Keys[:f.distinct], k)
+	return found && !f.Known[at]
 }
 
 // looker is the scratch memory of Look.
 type looker struct {
 	columns []column
+	untold  column
 	unique  dedup
 }
 
@@ -64,6 +90,10 @@ func (m *Unknown) Look(b *dataset.Batch, to *Lookup) error {
 	columns := l.columns[:told]
 	fillColumns(columns, b)
 	to.fields = grow(to.fields, len(m.fields))
+	for i := range to.fields {
+		f := &to.fields[i]
+		*f = fieldLookup{Values: Values{Keys: f.Keys[:0], Only: f.Only[:0]}}
+	}
 	for i := range columns {
 		c := &columns[i]
 		l.unique.Build(c.keys)
@@ -71,7 +101,9 @@ func (m *Unknown) Look(b *dataset.Batch, to *Lookup) error {
 		if err != nil {
 			return err
 		}
-		to.fields[c.field].set(c, &l.unique, known, b)
+		f := &to.fields[c.field]
+		f.setValues(c, &l.unique, known, b)
+		f.count(l.unique.Counts)
 	}
 	return nil
 }
@@ -104,26 +136,31 @@ func (c *column) add(b *dataset.Batch, first, end int) {
 	c.keys = keys
 }
 
-// set takes in which of the different keys of a column are known.
-func (f *fieldLookup) set(c *column, unique *dedup, known []bool, b *dataset.Batch) {
-	*f = fieldLookup{values: int64(len(c.keys)), lacking: f.lacking[:0], first: f.first[:0]}
-	for at, k := range unique.Keys {
-		if !known[at] {
-			f.lack += int64(unique.Counts[at])
-			f.lacking = append(f.lacking, k)
-		}
-	}
-	if f.lack == 0 {
-		return
-	}
-	f.first = grow(f.first, b.N)
+// setValues takes in a column, and which of its different keys are known.
+func (f *fieldLookup) setValues(c *column, unique *dedup, known []bool, b *dataset.Batch) {
+	f.Keys, f.Known, f.distinct = append(f.Keys[:0], unique.Keys...), known, len(known)
+	f.Only = grow(f.Only, b.N)
 	start := int32(0)
 	for r, end := range c.ends {
-		if start < end {
-			f.first[r] = !known[unique.Index[start]]
-		} else {
-			f.first[r] = slices.ContainsFunc(b.Values(r, c.field), f.lacks)
+		f.Only[r] = -1
+		if end == start+1 {
+			f.Only[r] = unique.Index[start]
+		} else if end == start && len(b.Values(r, c.field)) == 1 {
+			placeholder := b.Values(r, c.field)[0]
+			f.Only[r] = int32(len(f.Keys))
+			f.Known = append(f.Known, !f.lacks(placeholder))
+			f.Keys = append(f.Keys, placeholder)
 		}
 		start = end
+	}
+}
+
+// count adds up how often each of the different keys occurs.
+func (f *fieldLookup) count(counts []uint32) {
+	for at, n := range counts {
+		f.occurrences += int64(n)
+		if !f.Known[at] {
+			f.lack += int64(n)
+		}
 	}
 }

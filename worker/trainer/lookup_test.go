@@ -46,7 +46,11 @@ func TestALookupFindsTheValuesWithoutARow(t *testing.T) {
 		for entry := range b.N * b.Fields {
 			record, field := entry/b.Fields, entry%b.Fields
 			k := b.Values(record, field)[0]
-			if want := field < 2 && k%2 == 1; m.Last().Lacks(field, record) != want || m.Lacks(field, k) != want {
+			one, values := len(b.Values(record, field)) == 1, m.Last().Values(&b, field)
+			if at := values.Only[record]; one != (at >= 0) || one && values.Keys[at] != k {
+				t.Fatalf("batch %d, record %d, field %d: the values are %v, and the place is %d", round, record, field, b.Values(record, field), at)
+			}
+			if want := field < 2 && k%2 == 1; m.Last().Lacks(field, record) != (one && want) || m.Lacks(field, k) != want {
 				t.Fatalf("batch %d, record %d, field %d: key %d lacks a row: want %t", round, record, field, k, want)
 			}
 		}

@@ -69,7 +69,7 @@ func (m *Unknown) Add(b *dataset.Batch) error {
 func (m *Unknown) Count(l *Lookup) {
 	m.last = l
 	for i, f := range l.fields {
-		m.of[i] += f.values
+		m.of[i] += f.occurrences
 		m.lack[i] += f.lack
 	}
 }

@@ -45,9 +45,11 @@ type Segments struct {
 
 // tallies has the means of one categorical field: by value, and of all values without a row.
 type tallies struct {
-	keys    numbering.Keys
-	values  []eval.Means // by the numbers of the keys
-	unknown eval.Means
+	keys   numbering.Keys
+	values []*eval.Means // by the numbers of the keys
+	// unwatched takes the values that have come too late, and is not reported.
+	unknown, unwatched eval.Means
+	ofValue            []*eval.Means // scratch of add
 }
 
 // Add takes in the labelled records that have one value in a field.
@@ -70,45 +72,58 @@ func (g *Segments) Parts(most int) (parts []func(Scored)) {
 	n := max(1, min(most, len(watched)))
 	for part := range n {
 		fields := watched[part*len(watched)/n : (part+1)*len(watched)/n]
-		parts = append(parts, func(b Scored) { g.addFields(b, fields) })
+		var own []eval.Means
+		parts = append(parts, func(b Scored) {
+			own = meansOf(own[:0], b)
+			for _, field := range fields {
+				g.fields[field].add(own, b.Lookup.Values(b.Batch, field))
+			}
+		})
 	}
 	return parts
 }
 
-func (g *Segments) addFields(b Scored, fields []int) {
+// meansOf appends the means of each record by itself. They are empty if it does not count.
+func meansOf(all []eval.Means, b Scored) []eval.Means {
 	for r, score := range b.Predictions {
-		label, weight := b.Labels[r], b.Weight(r)
-		if label != label || weight == 0 {
+		var own eval.Means
+		if label, weight := b.Labels[r], b.Weight(r); label == label && weight != 0 {
+			own.Add(float64(score), float64(label), float64(weight))
+		}
+		all = append(all, own)
+	}
+	return all
+}
+
+// add takes in the means of some records, which have the given values.
+func (s *tallies) add(records []eval.Means, values *trainer.Values) {
+	s.ofValue = slices.Grow(s.ofValue[:0], len(values.Keys))[:len(values.Keys)]
+	clear(s.ofValue)
+	for r, at := range values.Only {
+		if at < 0 || records[r].Samples == 0 {
 			continue
 		}
-		var own eval.Means
-		own.Add(float64(score), float64(label), float64(weight))
-		offsets := b.Offsets[r*b.Fields:]
-		for _, field := range fields {
-			if offsets[field+1] != offsets[field]+1 {
-				continue
-			}
-			s := &g.fields[field]
-			if b.Lookup.Lacks(field, r) {
-				s.unknown.Join(&own)
-			} else if t := s.of(b.Keys[offsets[field]]); t != nil {
-				t.Join(&own)
-			}
+		if s.ofValue[at] == nil {
+			s.ofValue[at] = s.of(values.Keys[at], values.Known[at])
 		}
+		s.ofValue[at].Join(&records[r])
 	}
 }
 
-// of returns the means of a value that has a row, or nil if it has come too late to be watched.
-func (s *tallies) of(k shard.Key) *eval.Means {
+// of returns the means that a value counts for.
+func (s *tallies) of(k shard.Key, known bool) *eval.Means {
+	if !known {
+		return &s.unknown
+	}
 	number := s.keys.Find(k)
 	if number < 0 {
 		if len(s.values) == valuesWatched {
-			return nil
+			return &s.unwatched
 		}
 		number = s.keys.Add(k)
-		s.values = append(s.values, eval.Means{})
+		s.values = append(s.values, new(eval.Means))
 	}
-	return &s.values[number]
+	return s.values[number]
 }
 
 // found is a segment with the place of its field, and the key of its value unless it has many.
@@ -135,7 +150,7 @@ func (g *Segments) Worst(ctx context.Context, labelled uint64) (worst []report.S
 			return cmp.Or(cmp.Compare(s.values[b].Samples, s.values[a].Samples), cmp.Compare(s.keys.All[a], s.keys.All[b]))
 		})
 		for rank, number := range numbers {
-			if t := &s.values[number]; large(t) {
+			if t := s.values[number]; large(t) {
 				list = append(list, found{report.Segment{Field: name, Value: fmt.Sprintf("(frequent value %d)", rank+1), Group: report.GroupOf(t)}, i, &s.keys.All[number]})
 			}
 		}

@@ -83,7 +83,7 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 }
 
 // segmentThreads is for how many threads one stage can add up the segments.
-const segmentThreads = 4
+const segmentThreads = 8
 
 func (s *scoring) run(ctx context.Context) error {
 	pieces := (s.end - s.first + probe.PieceRows - 1) / probe.PieceRows
@@ -96,7 +96,7 @@ func (s *scoring) run(ctx context.Context) error {
 		m.Stages = append(m.Stages, s.measure)
 	}
 	if s.labelled && s.head.Plain && !s.metricsOnly {
-		for _, add := range s.evaluation.Parts(m.Threads / segmentThreads) {
+		for _, add := range s.evaluation.Parts(1 + m.Threads/segmentThreads) {
 			m.Stages = append(m.Stages, func(_ int, c *piece) error {
 				add(c.scored())
 				return nil
