@@ -89,6 +89,14 @@ func (s *Scorer) twin() (*Scorer, error) {
 
 // MeasuredAll returns Measured of some batches, one after the other. They are scored side by side.
 func (s *Scorer) MeasuredAll(ctx context.Context, batches []*dataset.Batch) (all []float32, err error) {
+	// While other maps have all threads, it asks again after each batch, because they may end at any moment.
+	for ; len(batches) > 0 && s.Team().Threads() == 1; batches = batches[1:] {
+		some, err := s.Measured(ctx, batches[0])
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, some...)
+	}
 	team := s.Team()
 	threads := team.Threads()
 	var ranker *ranker
