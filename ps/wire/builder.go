@@ -85,7 +85,7 @@ func (b *PushBuilder) Chunks() [][]byte {
 // start begins a body of so many bytes, in the memory of the last one if that is enough.
 func (b *PushBuilder) start(bytes int) {
 	if cap(b.buf) < bytes {
-		b.buf = make([]byte, 0, bytes)
+		b.buf = make([]byte, 0, bytes+min(bytes/8, cap(b.buf))) // the pushes of a job differ a little
 	}
 	b.buf, b.starts = append(b.buf[:0], zeros[:bodyHeaderSize+framesHeaderSize]...), b.starts[:0]
 	b.begin()

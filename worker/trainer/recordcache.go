@@ -312,6 +312,7 @@ func (c *runCache) admit(s *slot, kept *keptLane) *keptSplit {
 		lanes := min(r.expected/int64(b.N), min(slabBytes, c.room/8)/(4*floats))
 		c.slab = huge.Make[float32](int(max(1, lanes) * floats))
 		c.room -= 4 * int64(len(c.slab))
+		go huge.Populate(c.slab) // otherwise every step would wait for a page to be cleared
 	}
 	kept.packed, c.slab = c.slab[:floats], c.slab[floats:]
 	c.room -= bytes

@@ -8,3 +8,6 @@ func advise(pages []byte) {
 		_ = unix.Madvise(pages, unix.MADV_DONTNEED)
 	}
 }
+
+// populate is refused before Linux 5.14, and the pages then come with their first write.
+func populate(pages []byte) { _ = unix.Madvise(pages, unix.MADV_POPULATE_WRITE) }

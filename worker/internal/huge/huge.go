@@ -2,18 +2,33 @@
 // and translating the addresses of random reads takes longer than the reads.
 package huge
 
-import "unsafe"
+import (
+	"slices"
+	"unsafe"
+)
 
 const page = 2 << 20
 
 // Make is make for values without pointers.
 func Make[T any](n int) []T {
 	values := make([]T, n)
-	start := unsafe.Pointer(unsafe.SliceData(values))
-	bytes := unsafe.Slice((*byte)(start), uintptr(n)*unsafe.Sizeof(values[0]))
-	bytes = bytes[min(len(bytes), int(-uintptr(start)%page)):]
-	if len(bytes) >= page {
-		advise(bytes[:len(bytes)/page*page])
+	if pages := pagesOf(values); len(pages) > 0 {
+		advise(pages)
 	}
 	return values
+}
+
+// Populate has the system provide the pages of a slice now, so that its first writer need not wait for them. It changes no value.
+func Populate[T any](values []T) {
+	for pages := range slices.Chunk(pagesOf(values), page) { // a long call would keep others from mapping memory
+		populate(pages)
+	}
+}
+
+// pagesOf returns the whole huge pages within a slice.
+func pagesOf[T any](values []T) []byte {
+	start := unsafe.Pointer(unsafe.SliceData(values))
+	bytes := unsafe.Slice((*byte)(start), uintptr(len(values))*unsafe.Sizeof(values[0]))
+	bytes = bytes[min(len(bytes), int(-uintptr(start)%page)):]
+	return bytes[:len(bytes)/page*page]
 }

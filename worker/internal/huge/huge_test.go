@@ -27,3 +27,16 @@ func TestMakeGivesZerosAndKeepsItsNeighbors(t *testing.T) {
 		}
 	}
 }
+
+func TestPopulateKeepsTheValues(t *testing.T) {
+	values := Make[uint32](3 * page)
+	for i := 0; i < len(values); i += page / 2 { // some pages stay untouched
+		values[i] = uint32(i)
+	}
+	Populate(values)
+	for i, v := range values {
+		if written := i%(page/2) == 0; written && v != uint32(i) || !written && v != 0 {
+			t.Fatalf("value %d is %d", i, v)
+		}
+	}
+}
