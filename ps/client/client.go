@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/internal/spare"
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -109,8 +110,8 @@ type Client struct {
 	mu     sync.RWMutex
 	routes []Route
 
-	pulls  sync.Pool // *request
-	pushes sync.Pool // *wire.PushBuilder
+	pulls  spare.Pool[request]
+	pushes spare.Pool[wire.PushBuilder]
 }
 
 // request is what one pull from one shard needs, reused.
@@ -121,10 +122,7 @@ type request struct {
 }
 
 func newClient(run uint64, t transport) *Client {
-	c := &Client{run: run, transport: t}
-	c.pulls.New = func() any { return &request{} }
-	c.pushes.New = func() any { return new(wire.PushBuilder) }
-	return c
+	return &Client{run: run, transport: t}
 }
 
 func (c *Client) current() []Route {
@@ -193,7 +191,10 @@ func cutGradients(routes []Route, grads *Gradients) (bounds [][]int) {
 }
 
 func (c *Client) pushShard(ctx context.Context, i int, route Route, id wire.PushID, grads *Gradients, bounds [][]int) error {
-	push := c.pushes.Get().(*wire.PushBuilder)
+	push := c.pushes.Get()
+	if push == nil {
+		push = new(wire.PushBuilder)
+	}
 	push.Reset(id)
 	for t, r := range grads.Rows {
 		lo, hi := bounds[t][i], bounds[t][i+1]

@@ -84,7 +84,10 @@ func (c *Client) pullShard(ctx context.Context, i int, reads []*read, bf16 bool)
 }
 
 func (c *Client) read(ctx context.Context, i int, r *read) error {
-	buf := c.pulls.Get().(*request)
+	buf := c.pulls.Get()
+	if buf == nil {
+		buf = new(request)
+	}
 	buf.body, buf.floats = r.req.Append(buf.body[:0]), r.floats
 	reply, reuse, err := c.transport.pull(ctx, i, buf)
 	if err != nil {

@@ -2,9 +2,10 @@ package frame
 
 import (
 	"math/bits"
-	"sync"
 
 	"google.golang.org/grpc/mem"
+
+	"github.com/fathom-train/fathom/ps/internal/spare"
 )
 
 // The sizes of the pool's buffers are between these powers of two, and four to a
@@ -20,7 +21,7 @@ const (
 var Pool mem.BufferPool = &pool{}
 
 type pool struct {
-	bySize [4*(sizeBitsMax-sizeBitsMin) + 1]sync.Pool // of *[]byte
+	bySize [4*(sizeBitsMax-sizeBitsMin) + 1]spare.Pool[[]byte]
 }
 
 // class returns the least size of the pool that n bytes fit into, and its place.
@@ -39,7 +40,7 @@ func (p *pool) Get(n int) *[]byte {
 		b := make([]byte, n)
 		return &b
 	}
-	if b, ok := p.bySize[place].Get().(*[]byte); ok {
+	if b := p.bySize[place].Get(); b != nil {
 		*b = (*b)[:n]
 		return b
 	}

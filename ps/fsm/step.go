@@ -47,7 +47,7 @@ func (m *model) stepAll(step optim.Step, img *image) {
 	}
 	work := rowUpdateCost * m.applied(&m.merge).rowFloats()
 	for _, d := range m.dense {
-		work += d.schema.Size / 2
+		work += d.schema.Size / 4
 	}
 	threads := threadsFor(n, work)
 	if threads == 1 {
@@ -90,7 +90,7 @@ func (m *model) stepTable(g *merge, ti int, step optim.Step, img *image) {
 		if img != nil && !waits {
 			img.tables[ti].reserve(rows, t.before)
 		}
-		if threads := threadsWithin(rows * t.width); threads > 1 {
+		if threads := threadsWithin(rowUpdateCost * rows * t.width); threads > 1 {
 			return 2 * threads * threadFloats / t.width
 		}
 		if waits { // most keys may have no row
@@ -98,7 +98,7 @@ func (m *model) stepTable(g *merge, ti int, step optim.Step, img *image) {
 		}
 		return 0
 	}, func(keys []shard.Key, counts []uint32, sums []float32) {
-		t.table.UpdateKeeping(threadsWithin(len(sums)), keep, keys, counts, sums, step)
+		t.table.UpdateKeeping(threadsWithin(rowUpdateCost*len(sums)), keep, keys, counts, sums, step)
 	})
 }
 

@@ -7,10 +7,10 @@ import (
 )
 
 // threadFloats is the least work that pays for another thread.
-const threadFloats = 1 << 15
+const threadFloats = 1 << 14
 
 // rowUpdateCost is the work of updating a number in a row, in times that of reading it.
-const rowUpdateCost = 3
+const rowUpdateCost = 2
 
 // threadsFor returns how many threads should share n tables with so many numbers in all.
 func threadsFor(n, floats int) int {

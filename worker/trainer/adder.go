@@ -122,7 +122,7 @@ func (a *adder) release(s *slot) {
 }
 
 // adderFloats is the least number of gradients that pays for a thread.
-const adderFloats = 1 << 15
+const adderFloats = 1 << 14
 
 // placePool has room for addRows.
 var placePool = sync.Pool{New: func() any { return new([]int32) }}

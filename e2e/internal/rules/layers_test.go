@@ -61,7 +61,8 @@ var layers = map[string][]string{
 	"proto/text": {},
 	"ps/wire":    {"shard", "compute/kernel", "compute/embedding"},
 	// frame is the gRPC codec that passes encoded bodies through.
-	"ps/frame": {"proto"},
+	"ps/frame":          {"proto", "ps/internal/spare"},
+	"ps/internal/spare": {},
 
 	"ps/table": {"shard", "compute/random", "compute/kernel", "compute/optim"},
 	"ps/fsm":   {"shard", "compute/random", "compute/kernel", "compute/exact", "compute/optim", "compute/embedding", "compute/supernet", "ps/wire", "ps/table"},
@@ -76,7 +77,7 @@ var layers = map[string][]string{
 	"ps/replica": {"ps/table", "proto/identity", "ps/frame", "ps/fsm", "ps/wire"},
 	// relay adds up and hands out slices of the dense tensors.
 	"ps/internal/relay": {"proto", "ps/wire", "ps/fsm"},
-	"ps/client":         {"ps/internal/relay", "shard", "compute/exact", "proto", "ps/wire", "ps/frame", "ps/table", "ps/fsm"},
+	"ps/client":         {"ps/internal/spare", "ps/internal/relay", "shard", "compute/exact", "proto", "ps/wire", "ps/frame", "ps/table", "ps/fsm"},
 	// export is the artifact: a trained model as files.
 	"ps/export": {"ps/internal/scratch", "ps/bucket", "compute/kernel", "compute/optim", "ps/internal/machine", "proto/text", "shard", "ps/bucket", "ps/newfile", "compute/embedding", "ps/table", "ps/fsm", "ps/checkpoint", "ps/client"},
 	// machine knows the memory that a process may use.
