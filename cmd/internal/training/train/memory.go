@@ -15,6 +15,9 @@ const keyBytes = 8
 // reportBytes is about what the command takes for the samples of the publishing gate and the report.
 const reportBytes = 384 << 20
 
+// searchBytes is about what a worker takes for the search of a serving budget, beside its cache.
+const searchBytes = 2 << 30
+
 // Fits begins what FitMemory says if there is enough memory.
 const Fits = "needs about"
 
@@ -44,7 +47,7 @@ func FitMemory(j *job.Job, memory uint64, insist bool) string {
 	if has() >= need {
 		if said == "" {
 			least := plan.Need(need, c.Workers, c.PS+2)
-			most := mostMemory(c, max(need, min(has(), uint64(d.CacheBytes))), fields)
+			most := mostMemory(j, max(need, min(has(), uint64(d.CacheBytes))), fields)
 			said = fmt.Sprintf(Fits+" %s of memory beside the rows of the model, and takes up to %s of this machine's %s",
 				show.Bytes(int64(least)), show.Bytes(int64(min(most, memory))), show.Bytes(int64(memory)))
 		}
@@ -58,6 +61,11 @@ func FitMemory(j *job.Job, memory uint64, insist bool) string {
 }
 
 // mostMemory is what a run takes once its workers' caches have so many bytes each. The command decodes records too.
-func mostMemory(c *job.Cluster, cache uint64, values int) uint64 {
-	return plan.Need(cache, c.Workers, c.PS+2) + uint64(c.Workers+1)*dataset.DecodingBytes(values) + reportBytes
+func mostMemory(j *job.Job, cache uint64, values int) uint64 {
+	c := &j.Spec.Cluster
+	most := plan.Need(cache, c.Workers, c.PS+2) + uint64(c.Workers+1)*dataset.DecodingBytes(values) + reportBytes
+	if j.Spec.Budget.Serving != "" {
+		most += uint64(c.Workers) * searchBytes
+	}
+	return most
 }
