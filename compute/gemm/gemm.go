@@ -44,6 +44,9 @@ var threads atomic.Int32
 // SetThreads sets how many goroutines one call may use; the default is 1.
 func SetThreads(n int) { threads.Store(int32(max(1, n))) }
 
+// AllThreads returns the number of SetThreads, which those who occupy the threads share.
+func AllThreads() int { return max(1, int(threads.Load())) }
+
 // Threads returns how many goroutines one call may use.
 func Threads() int {
 	callers := max(1, occupants.Load())

@@ -45,7 +45,7 @@ func (c *splitCounts) occurrences() (all occurrences) {
 
 func splitBit(split int) int { return 1 << (split - 1) }
 
-// occurrences returns those of the fields that are no numbers, by their names.
+// occurrences returns the occurrences of the fields that are no numbers, by their names.
 func (v *vocabulary) occurrences() map[string]occurrences {
 	counted, _ := parallel.Map(len(v.fields), decoders(), func(i int) (occurrences, error) { // never fails
 		return v.fields[i].words.counted.occurrences(), nil

@@ -144,7 +144,7 @@ type runDecoder struct {
 	err      error
 }
 
-// surveys are those of the files of each split. All threads add to the same, because a new one takes in every record.
+// surveys has the survey of the files of each split. All threads add to the same, because a new one takes in every record.
 type surveys struct {
 	mu sync.Mutex
 	of [len(schema.SplitNames)]survey

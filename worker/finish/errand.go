@@ -68,7 +68,7 @@ func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 		return h.search.Score(ctx, e, h.DataRoot)
 	}
 	h.search.Free()
-	defer gemm.SetThreads(gemm.Threads()) // the steps take all processors
+	defer gemm.SetThreads(gemm.AllThreads()) // the steps take all processors
 	// The node's role may not allow it to write.
 	err := artifact.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 	if err != nil {

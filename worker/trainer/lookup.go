@@ -11,7 +11,7 @@ import (
 // Lookup says which values of a batch have no row.
 type Lookup struct{ fields []fieldLookup }
 
-// Values are those of a batch in one field.
+// Values are the values of a batch in one field.
 type Values struct {
 	// Keys has each of them at least once, and Known says whether it has a row.
 	Keys  []shard.Key
@@ -29,7 +29,7 @@ type fieldLookup struct {
 	occurrences, lack int64
 }
 
-// Values returns those of the batch b, which was looked up, in a field. If the model cannot tell, all count as known. Several
+// Values returns the values of the batch b, which was looked up, in a field. If the model cannot tell, all count as known. Several
 // goroutines may call it for different fields.
 func (l *Lookup) Values(b *dataset.Batch, field int) *Values {
 	f := &l.fields[field]

@@ -39,7 +39,7 @@ type Ordered[P any] = parallel.Ordered[P]
 // Team has a Scorer of one model for each thread of an Ordered map.
 type Team struct{ scorers []*Scorer }
 
-// Team returns one for as many threads as the caller should use. The first has s, which keeps the others for the next time.
+// Team returns a Scorer for each thread that the caller should use. The first is s, which keeps the others for the next time.
 func (s *Scorer) Team() Team {
 	if s.team == nil {
 		s.team = make([]*Scorer, s.fitting())

@@ -39,7 +39,7 @@ type candidates struct {
 	pointBytes atomic.Int64
 }
 
-// candidatesOf returns those of the models that a function opens, without their store.
+// candidatesOf returns the candidates of the models that a function opens, without their store.
 func candidatesOf(open func(context.Context) (measured, final *full, err error)) *candidates {
 	c := &candidates{open: open}
 	c.crew = newCrew(c.score, c.pointsAtOnce)

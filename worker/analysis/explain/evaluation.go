@@ -55,7 +55,7 @@ type Details struct {
 type Scored struct {
 	*dataset.Batch
 	Predictions []float32
-	// Lookup is that of the batch. Add fills it in.
+	// Lookup has the batch's values and says which have rows. Add fills it in.
 	Lookup *trainer.Lookup
 	// Other has the predictions of the other model, in the same layout.
 	Other []float64

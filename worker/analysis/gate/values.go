@@ -19,7 +19,7 @@ import (
 // fieldsAtOnce bounds the fields of a sample that are measured side by side, each with hash tables of its own.
 const fieldsAtOnce = 16
 
-// numberings are those of fields that are done. Growing a new one takes longer than filling it.
+// numberings keeps the numberings of fields that are done. Growing a new one takes longer than filling it.
 var numberings = sync.Pool{New: func() any { return new(numbering.Keys) }}
 
 func emptyNumbering() *numbering.Keys {

@@ -16,7 +16,7 @@ import (
 	"github.com/fathom-train/fathom/ps/frame"
 )
 
-// key is that of a call's header and trailer. A client's first call to a server has only the name of its memory. A server with
+// key names the entry in a call's header and trailer. A client's first call to a server has only the name of its memory. A server with
 // the same memory repeats the name. From then on, both add a reference, even if it names no body.
 const key = "fathom-memory-bin"
 
