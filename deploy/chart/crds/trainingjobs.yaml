@@ -185,7 +185,7 @@ spec:
                   workers:
                     description: The number of worker processes, which read the data
                       and compute gradients. If it is left out, `fathom run` starts
-                      only one on a machine with one or two CPUs.
+                      only one.
                     maximum: 1024
                     minimum: 1
                     type: integer
