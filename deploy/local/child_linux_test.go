@@ -3,6 +3,7 @@ package local
 import (
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -17,5 +18,20 @@ func TestChildrenHaveEasyTimers(t *testing.T) {
 	}
 	if err := cmd.Wait(); err != nil || strings.TrimSpace(out.String()) != "200000" {
 		t.Errorf("a child's timers may be late by %q ns, %v", out.String(), err)
+	}
+}
+
+func TestTheSharedMemoryHasNoNameAndIsOnlyForItsUser(t *testing.T) {
+	memory, err := newMemory()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer memory.Close()
+	info, err := memory.Stat()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if links := info.Sys().(*syscall.Stat_t).Nlink; links != 0 || info.Mode().Perm() != 0o600 {
+		t.Errorf("the memory has %d names and the mode %v", links, info.Mode())
 	}
 }
