@@ -4,11 +4,13 @@ package e2e
 
 import (
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fathom-train/fathom/proto/identity"
 )
@@ -24,11 +26,7 @@ func TestMonitoringAsksForMetricsThatExist(t *testing.T) {
 		t.Fatal(err)
 	}
 	processes := append(r.Children("ps"), r.Children("coordinator")...)
-	exported := "\n"
-	for _, p := range processes {
-		exported += metricsOf(t, admin, p.Flag("--metrics"))
-	}
-	asked := 0
+	asked := map[string]string{} // the file of each metric
 	for _, file := range []string{"dashboard.json", "alerts.yaml"} {
 		text, err := os.ReadFile("../deploy/monitoring/" + file)
 		if err != nil {
@@ -39,14 +37,23 @@ func TestMonitoringAsksForMetricsThatExist(t *testing.T) {
 			if name == "fathom_cluster" || strings.HasPrefix(name, "fathom_operator_") || strings.HasPrefix(name, "fathom_follow_") || strings.HasPrefix(name, "fathom_serve_") || strings.HasPrefix(name, "fathom_trainer_") {
 				continue
 			}
-			asked++
-			if !regexp.MustCompile(`\n` + name + `[ {]`).MatchString(exported) {
-				t.Errorf("%s: nothing exports %s", file, name)
-			}
+			asked[name] = file
 		}
 	}
-	if asked < 20 {
-		t.Errorf("only %d metrics are asked for", asked)
+	if len(asked) < 20 {
+		t.Errorf("only %d metrics are asked for", len(asked))
+	}
+	// The coordinator sets some gauges only once a second, and the job may be younger than that.
+	for late := time.After(limit); len(asked) > 0; {
+		for _, p := range processes {
+			exported := "\n" + metricsOf(t, admin, p.Flag("--metrics"))
+			maps.DeleteFunc(asked, func(name, _ string) bool { return regexp.MustCompile(`\n` + name + `[ {]`).MatchString(exported) })
+		}
+		select {
+		case <-late:
+			t.Fatalf("nothing exports these metrics: %v", asked)
+		case <-time.After(20 * time.Millisecond):
+		}
 	}
 }
 

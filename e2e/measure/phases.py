@@ -168,7 +168,7 @@ def arguments() -> argparse.Namespace:
     p.add_argument("--fathom", type=Path, default=ROOT / "bin/fathom", help="the binary")
     p.add_argument("--reference", type=Path, help="another binary, which is paired with the first one in every round")
     p.add_argument("--real", type=int, nargs="*", default=[2], metavar="CORES", help="time the commands on so many real cores")
-    p.add_argument("--estimated", type=int, nargs="*", default=[2, 4, 16, 64], metavar="CORES", help="estimate them for so many, as root")
+    p.add_argument("--estimated", type=int, nargs="*", default=[4, 16, 64], metavar="CORES", help="estimate them for so many, as root")
     p.add_argument("--rounds", type=int, default=3, help="the figures are the medians of so many runs")
     p.add_argument("--cache", type=Path, default=ROOT / "bin/phases", metavar="DIR", help="where the data are kept")
     p.add_argument("--store", action="store_true", help="replace the stored table, and rewrite the manual")

@@ -151,7 +151,7 @@ def manual(page: str, results: list[Result], figures: list[Result]) -> str:
     """Replace what the page has between the marks of each table."""
     versions: dict[str, set[str]] = {}
     for r in results:
-        versions.setdefault(r["program"], set()).add(r.get("version", r["commit"]))
+        versions.setdefault(r["program"], set()).add(str(r.get("version", r["commit"])))
     origins = ", ".join(f"{program} {' and '.join(sorted(versions[program]))}" for program in sorted(versions) if program != "truth")
     made = {
         "held out": _markdown(_rows(HELD_OUT, SCORES, results), 2),
