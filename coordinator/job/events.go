@@ -10,10 +10,10 @@ import (
 
 // Events says that the training files are a log of who chose which item when. Workers build the records from it.
 type Events struct {
-	// User, Item, Time and Action name the columns of the log.
+	// User, Item, Time and Action name the columns of the log. The last two may be empty.
 	User   string `json:"user"`
 	Item   string `json:"item"`
-	Time   string `json:"time"`
+	Time   string `json:"time,omitempty"`
 	Action string `json:"action,omitempty"`
 	// Actions has the weights of some actions, or "never". See Weight.
 	Actions map[string]any `json:"actions,omitempty"`
@@ -171,8 +171,12 @@ func (c *checker) events(j *Job) {
 		c.fault(path, "needs a task of type retrieval: fathom init --events writes such a job")
 		return
 	}
-	if columns := []string{e.User, e.Item, e.Time, e.Action}; slices.Contains(columns[:3], "") || len(slices.Compact(slices.Sorted(slices.Values(columns)))) < 4 {
-		c.fault(path, "user, item, time and action must be different columns, and only action may be left out")
+	named := slices.DeleteFunc([]string{e.User, e.Item, e.Time, e.Action}, func(column string) bool { return column == "" })
+	if e.User == "" || e.Item == "" || len(slices.Compact(slices.Sorted(slices.Values(named)))) < len(named) {
+		c.fault(path, "user, item, time and action must be different columns, and only time and action may be left out")
+	}
+	if e.Time == "" && e.Continues {
+		c.fault(path, "the log has no time, so an update cannot put new events after the model's own: name the column as time, or train on the whole log each time, without --from, --follow or --serve")
 	}
 	if e.Digest != "" && !stateHash.MatchString(e.Digest) || !slices.Contains([]int{0, BlendWeights, TrendWeights}, len(e.Blend)) {
 		c.fault(path, "fathom fills in digest and blend: leave them out")
@@ -231,7 +235,7 @@ var eventRules = map[string]rule{
 	"spec.data.events":                  means("Says that the training files are an [event log](event-logs.md), from which the workers build the records of a retrieval task.").byDefault("none"),
 	"spec.data.events.user":             means("The column with the id of the user."),
 	"spec.data.events.item":             means("The column with the id of the item."),
-	"spec.data.events.time":             means("The column with the time: timestamps, dates, or numbers that grow with time."),
+	"spec.data.events.time":             means("The column with the time: timestamps, dates, or numbers that grow with time.").byDefault("none: the model [cannot be updated](event-logs.md#logs-without-a-time)"),
 	"spec.data.events.action":           means("The column with the kind of event, such as view or purchase. Histories have it as `hist_action`.").byDefault("none"),
 	"spec.data.events.actions":          means("What each [action](event-logs.md#actions) means, such as `{purchase: 5, view: 1, impression: 0, dislike: never}`. A number is its weight, and `never` hides the item from that user.").byDefault("every action has the weight 1, or in a warm start that of the earlier model"),
 	"spec.data.events.interval_seconds": means("How long a follower waits after the start of one update before it takes new files.").in(0, 1e7).byDefault("`0`"),

@@ -147,7 +147,7 @@ func yield(proposal, short *yaml.Node, given *Job) {
 func overlay(base, over *yaml.Node, path string) {
 	for setting := range slices.Chunk(over.Content, 2) {
 		name, value := setting[0].Value, setting[1]
-		section := path == "" || path == "spec"
+		section := path == "" || path == "spec" || join(path, name) == "spec.data.events"
 		if old := lookUp(base, name); section && old != nil && old.Kind == yaml.MappingNode && value.Kind == yaml.MappingNode {
 			overlay(old, value, join(path, name))
 			continue

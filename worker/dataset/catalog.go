@@ -129,7 +129,7 @@ func (c *Catalog) read(ctx context.Context, d job.Data, all bool) (err error) {
 	if _, err := source.Find(ctx, in, d, "catalog", d.Catalog); err != nil {
 		return err
 	}
-	if c.data, err = Fit(ctx, d); err != nil {
+	if c.data, err = fitCatalog(ctx, d); err != nil {
 		return err
 	}
 	files, err := source.Resolve(ctx, in, c.data, "catalog", d.Catalog)
@@ -159,6 +159,33 @@ func (c *Catalog) read(ctx context.Context, d job.Data, all bool) (err error) {
 	c.text = slices.Clone(c.text) // without the spare room
 	c.starts = slices.Clone(c.starts)
 	return nil
+}
+
+// fitCatalog is Fit for a catalog, which may also differ from the training files in whether it has a header. If it lacks the model's
+// columns when it is read like them, it is read as fathom init has read it.
+func fitCatalog(ctx context.Context, d job.Data) (job.Data, error) {
+	d, err := Fit(ctx, d)
+	if err != nil || job.FormatNamed(d.Format).Delimiter == "" {
+		return d, err
+	}
+	has := func(d job.Data) bool {
+		columns := d.TowerColumns(true)
+		if d.Header != nil && !*d.Header { // with a wrong delimiter, the whole line is column 0
+			columns = append(columns, "1")
+		}
+		found, err := ColumnsAmong(ctx, d, columns...)
+		return err == nil && len(found) == len(columns)
+	}
+	if has(d) {
+		return d, nil
+	}
+	own, err := Recognise(ctx, job.Data{Rules: d.Rules, Root: d.Root, Train: d.Catalog, Encoding: d.Encoding})
+	other := d
+	other.Format, other.Delimiter, other.Quotes, other.Header = own.Format, own.Delimiter, own.Quotes, own.Header
+	if err == nil && has(other) {
+		return other, nil
+	}
+	return d, nil // reading it says what is wrong
 }
 
 // doubled makes room for more elements. Left to append, a large slice would be copied five times over.

@@ -92,6 +92,9 @@ func (w *EventWriter) Check(e SentEvent) error {
 	if e.Action != "" && w.d.Events.Action == "" {
 		return errors.New("it has an action, and the model's log has none: leave it out, or train with spec.data.events.action")
 	}
+	if e.Action == "" && w.d.Events.Weight("") <= 0 {
+		return errors.New("it needs an action, because the model's job gives the events without one no weight")
+	}
 	for _, text := range []string{e.User, e.Item, e.Action, e.Request} {
 		switch {
 		case len(text) > eventTextMax || strings.ContainsFunc(text, unicode.IsControl):

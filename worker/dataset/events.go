@@ -45,7 +45,7 @@ func (x IDs) Key(id string) uint64 {
 	return 0
 }
 
-// Event is a line of an event log. User and Item are keys of IDs, and Time is in microseconds.
+// Event is a line of an event log. User and Item are keys of IDs, and Time is in microseconds, or 0 if the log has none.
 type Event struct {
 	User, Item     uint64
 	ItemID, Action string
@@ -65,11 +65,16 @@ func RoundedIDs(n int64, e *job.Events) string {
 func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) error) (bad int64, err error) {
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
-	columns, ids := []string{d.Events.User, d.Events.Item, d.Events.Time}, IDsOf(d)
+	roles, ids := [...]string{d.Events.User, d.Events.Item, d.Events.Time, d.Events.Action}, IDsOf(d)
 	d = d.Only("the event log", d.Train...)
 	d.TestShare = share
-	if d.Events.Action != "" {
-		columns = append(columns, d.Events.Action)
+	var columns []string
+	var roleOf []int // by column
+	for role, name := range roles {
+		if name != "" {
+			columns = append(columns, name)
+			roleOf = append(roleOf, role)
+		}
 	}
 	files, err := source.Resolve(ctx, in, d, "test", d.Test)
 	if err = cmp.Or(err, checkMembers(d, columns, files)); err != nil {
@@ -83,12 +88,12 @@ func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) 
 	consume := func(r *cells.Records) (err error) {
 		broken := r.Broken
 		for n := 0; n < int(r.Rec.NumRows()) && err == nil; n++ {
-			var row [4]string
+			row := [len(roles)]string{2: "0"}
 			rounded := false
-			for c := range columns {
+			for c, role := range roleOf {
 				column := r.Rec.Column(1 + s.schema.Fields[c].Col)
-				row[c] = cells.Shown(column, n)
-				rounded = rounded || c < 2 && encode.RoundedCell(column, row[c])
+				row[role] = cells.Shown(column, n)
+				rounded = rounded || role < 2 && encode.RoundedCell(column, row[role])
 			}
 			at, wrong := EventTime(row[2], &d)
 			for ; len(broken) > 0 && broken[0].Row == n; broken = broken[1:] {

@@ -53,6 +53,19 @@ func ReadItemTable(ctx context.Context, d job.Data, all bool) (*ItemTable, error
 	return t, nil
 }
 
+// CheckIDs refuses a catalog in which an id is missing or repeated.
+func (t *ItemTable) CheckIDs(ids IDs) error {
+	listed := make(map[uint64]bool, len(t.Rows))
+	for i, row := range t.Rows {
+		key := ids.Key(row[0])
+		if key == 0 || listed[key] {
+			return &InputError{Msg: fmt.Sprintf("record %d of the catalog has the id %.40q, which is missing or repeated: list each item once", i+1, row[0])}
+		}
+		listed[key] = true
+	}
+	return nil
+}
+
 func isPlainList(cell string) bool {
 	if !strings.HasPrefix(cell, "[") {
 		return false

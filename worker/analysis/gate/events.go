@@ -66,7 +66,7 @@ func (l eventLog) name() string {
 func (e *examination) checkTimes(ctx context.Context) error {
 	about, err := e.log.folder.About(ctx)
 	u, span := e.log.folder.Update, about.Span
-	if err != nil || u == nil || span == nil || len(e.log.files) == 0 {
+	if err != nil || u == nil || span == nil || !span.Timed() || len(e.log.files) == 0 {
 		return err
 	}
 	failure := report.GateFailure{Check: job.CheckTimes, File: e.log.name(), Field: e.columns.Time}

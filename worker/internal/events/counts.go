@@ -41,6 +41,9 @@ type period struct {
 }
 
 func (p period) weight(at int64, halfLife float64) float64 {
+	if !p.Timed() {
+		return 1
+	}
 	return Faded(p.To-at, halfLife*float64(p.Duration()))
 }
 

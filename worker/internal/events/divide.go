@@ -40,15 +40,19 @@ func (at *plan) divide(s *survey, e *job.Events, live *Span) error {
 	at.Queries = min(max(2000, 400_000_000/int64(len(s.Items))), 8000) // each is compared with all items
 	at.Folder.Update = &Update{Events: s.Tally.Events - s.Tally.Earlier}
 	each := float64(s.Choices) / float64(len(s.Sample))
+	drawn := at.drawTimes(s, e)
 	s.dropOverlap()
 	at.Quotas = quotasOf(s.Sample)
 	all, newest := at.Quotas.counted(s.Sample), s.Own
 	at.Span, at.Cut = spanOf(all), math.MinInt64
+	if drawn {
+		at.Span = untimed
+	}
 	if !e.Continues {
 		times := at.Span.inside(all)
 		at.Cut = max(times[int(float64(len(times))*(1-e.Holdout))], times[0]+1)
 		if at.Cut > times[len(times)-1] {
-			return inputError("all events have the same time, so none can be predicted from earlier ones: check column %q", e.Time)
+			return at.tooShort(e)
 		}
 		newest = slices.DeleteFunc(slices.Clone(s.Sample), func(m moment) bool { return at.Span.at(m.Time) < at.Cut })
 	}
@@ -68,6 +72,14 @@ func (at *plan) divide(s *survey, e *job.Events, live *Span) error {
 	}
 	at.findSteps(at.Span.inside(early), at.Span.inside(all), at.Span.inside(newest), each)
 	return nil
+}
+
+// tooShort is the error of a log that cannot be divided into events to train on and events to hold out.
+func (at *plan) tooShort(e *job.Events) error {
+	if !at.Span.Timed() {
+		return inputError("the log has too few positive interactions to hold some of them out: give it more events")
+	}
+	return inputError("the log is too short to hold out its newest positive interactions: check column %q, or raise spec.data.events.holdout", e.Time)
 }
 
 // dropOverlap takes out of the samples what an update has from the time of the earlier model, because that may have it too.

@@ -262,7 +262,7 @@ func TestWrittenEventsAreReadBack(t *testing.T) {
 }
 
 func TestBadLogs(t *testing.T) {
-	for want, lines := range map[string][]string{"log0.csv:3": {"u,a,1,", "u,b,soon,"}, "log0.csv:2": {"u,a,1,,,"}, "the same time": {"u,a,1,", "u,b,1,"}, "no event": {",a,1,"}} {
+	for want, lines := range map[string][]string{"log0.csv:3": {"u,a,1,", "u,b,soon,"}, "log0.csv:2": {"u,a,1,,,"}, "too few": {"u,a,1,"}, "no event": {",a,1,"}} {
 		if _, _, err := build(t, nil, nil, lines); !errors.As(err, new(*dataset.InputError)) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want a fault of the input with %q", err, want)
 		}

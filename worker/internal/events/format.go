@@ -192,17 +192,29 @@ func Last[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
 func TowerEvents(j *job.Job) int { return min(cmp.Or(j.Spec.Model.HistoryLength, 50), HistoryMax) }
 
 // AddTo adds the newest n events as one record, to those columns of a history that v reads.
-func (h History) AddTo(v *dataset.Values, n int) (err error) {
-	add := func(name string, texts []string) {
-		if column := slices.Index(v.Columns(), name); column >= 0 && err == nil {
-			values := make([]dataset.Value, len(texts))
-			for i, text := range texts {
-				values[i] = dataset.Text([]byte(text))
-			}
-			err = v.AddList(column, values, nil)
-		}
+func (h History) AddTo(v *dataset.Values, n int) error {
+	h = h.Newest(n)
+	return cmp.Or(h.AddColumnTo(v, job.HistoryItems), h.AddColumnTo(v, job.HistoryActions))
+}
+
+// Newest returns a copy of the last n events.
+func (h History) Newest(n int) History {
+	return History{slices.Clone(Last(h.Items, n)), slices.Clone(Last(h.Actions, n))}
+}
+
+// AddColumnTo adds the items or the actions as one record, if v reads that column.
+func (h History) AddColumnTo(v *dataset.Values, name string) error {
+	column := slices.Index(v.Columns(), name)
+	if column < 0 {
+		return nil
 	}
-	add(job.HistoryItems, Last(h.Items, n))
-	add(job.HistoryActions, Last(h.Actions, n))
-	return err
+	texts := h.Items
+	if name == job.HistoryActions {
+		texts = h.Actions
+	}
+	values := make([]dataset.Value, len(texts))
+	for i, text := range texts {
+		values[i] = dataset.Text([]byte(text))
+	}
+	return v.AddList(column, values, nil)
 }

@@ -127,7 +127,7 @@ func (at *plan) takeSorted(s sorted, d job.Data) error {
 		const refusal = "the earlier model already has all %s events of the log, and no user is left to remove: continue with files that have newer events, or train from scratch"
 		return inputError(refusal, show.Grouped(s.Overlap.Known))
 	case !e.Continues && (s.Early == 0 || s.Newest == 0):
-		return inputError("the log is too short to hold out its newest positive interactions: check column %q, or raise spec.data.events.holdout", e.Time)
+		return at.tooShort(e)
 	}
 	u := at.Folder.Update
 	u.Events, u.Choices, u.Outside, u.Example = u.Events-s.Overlap.Known, s.Newest, s.Outside, s.Example

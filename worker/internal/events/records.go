@@ -45,6 +45,9 @@ func (w *piece) scatter(ctx context.Context) error {
 		return err
 	}
 	t, err := w.each(ctx, map[uint64]bool{}, func(e dataset.Event, earlier bool) error {
+		if !w.Span.Timed() {
+			e.Time = drawnTime(e.User, e.Item)
+		}
 		r, _ := bits.Mul64(e.User, uint64(w.Ranges))
 		action, _ := slices.BinarySearch(w.names.Actions, e.Action)
 		item, _ := numbers.Of(e.Item) // the survey has met it, or else the sums differ

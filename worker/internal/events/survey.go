@@ -40,13 +40,14 @@ type survey struct {
 	Removed map[uint64]bool
 	// Sample has the choices with the lowest hashes, and Own is the same for those of an update alone.
 	Sample, Own []moment
+	Times       dataset.TimeCheck
 }
 
 type moment struct {
-	Hash, User uint64
-	UserID     string
-	Time       int64
-	Earlier    bool
+	Hash, User, Item uint64
+	UserID           string
+	Time             int64
+	Earlier          bool
 }
 
 func hashOf(user, item uint64, at int64) uint64 {
@@ -119,6 +120,7 @@ func (w *piece) survey(ctx context.Context) (s survey, err error) {
 	s, bound, settings := newSurvey(), uint64(math.MaxUint64), w.Job.Spec.Data.Events
 	s.Tally, err = w.each(ctx, s.Removed, func(e dataset.Event, earlier bool) error {
 		s.addItem(e.Item, e.ItemID)
+		s.Times.Add(e)
 		if s.Actions[e.Action] = earlier; len(s.Actions) > actionsMax {
 			return inputError("column %q has more than %d different actions: name a column with kinds of events, or none", settings.Action, actionsMax)
 		}
@@ -130,7 +132,7 @@ func (w *piece) survey(ctx context.Context) (s survey, err error) {
 		}
 		s.Choices++
 		if h := hashOf(e.User, e.Item, e.Time); h <= bound {
-			if s.Sample = append(s.Sample, moment{h, e.User, e.UserID, e.Time, earlier}); len(s.Sample) == 2*sampledTimes {
+			if s.Sample = append(s.Sample, moment{h, e.User, e.Item, e.UserID, e.Time, earlier}); len(s.Sample) == 2*sampledTimes {
 				s.Sample = trimmed(s.Sample)
 				bound = s.Sample[sampledTimes-1].Hash
 			}
@@ -162,6 +164,7 @@ func (s *survey) add(more survey, continues bool) {
 	}
 	maps.Copy(s.Actions, more.Actions) // the share of the earlier model comes last
 	maps.Copy(s.Removed, more.Removed)
+	s.Times.Merge(more.Times)
 	s.Sample = trimmed(append(s.Sample, more.Sample...))
 	if continues && b.Earlier == 0 {
 		s.Own = trimmed(append(s.Own, more.Sample...))
@@ -181,6 +184,9 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	before, err := p.Earlier.About(ctx)
 	if err != nil {
 		return err
+	}
+	if !before.Span.Timed() {
+		return inputError("%v: train on the whole log, without --from or --follow", ErrUntimed)
 	}
 	if err := at.divide(&s, d.Events, liveSpan(d.Train, before.Span)); err != nil {
 		return err
@@ -252,11 +258,11 @@ func (s *survey) catalog(ctx context.Context, d job.Data) (t *dataset.ItemTable,
 		return nil, 0, err
 	}
 	ids, logged, rows := dataset.IDsOf(d), len(s.Items), map[uint64][]string{}
-	for i, row := range t.Rows {
+	if err := t.CheckIDs(ids); err != nil {
+		return nil, 0, err
+	}
+	for _, row := range t.Rows {
 		key := ids.Key(row[0])
-		if key == 0 || rows[key] != nil {
-			return nil, 0, inputError("record %d of the catalog has the id %.40q, which is missing or repeated: list each item once", i+1, row[0])
-		}
 		rows[key], s.Items[key] = row, row[0]
 	}
 	if len(s.Items) == logged+len(rows) {
