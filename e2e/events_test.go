@@ -130,7 +130,7 @@ func TestFollowingAnEventLog(t *testing.T) {
 	if got := ids(m.Similar(t.Context(), "i55", scoring.Query{K: 1})); got[0] == "i55" || got[0] < "i45" || got[0] > "i65" {
 		t.Errorf("i55 is most like %v", got)
 	}
-	if _, said := cli(t, 64, "predict", "--model", model, "--data", writeFile(t, "pairs.csv", "user_id,item_id\nu1,i1\n")); !strings.Contains(said, "use fathom recommend") {
+	if _, said := cli(t, 64, "predict", "--model", model, "--data", writeFile(t, "pairs.csv", "who,item_id\nu1,i1\n")); !strings.Contains(said, "user_id or hist_item") {
 		t.Errorf("predict says: %s", said)
 	}
 	next := writeFile(t, "next.jsonl", `{"hist_item": ["i53"], "item_id": "i55"}`+"\n"+`{"hist_item": ["i53"], "item_id": "i53"}`)

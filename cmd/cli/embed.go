@@ -35,7 +35,8 @@ output has one line per value, in the order of the files. Values that the model 
 no embedding for are skipped, and counted on standard error.
 
 --tower writes the vectors of a two-tower model instead, one for each record. FILE needs
-the columns of that tower. The vectors have length 1, and their products are the scores.
+the columns of that tower, or only the ids for the model of an event log. The vectors have
+length 1, and their products are the scores.
 
 --since OLD lists evicted values instead: those that have an embedding in the earlier
 artifact OLD and no longer have one (spec.embedding.expire_steps).
@@ -57,7 +58,7 @@ preserves dot products and distances. Align every field that is used in the same
 	cmd.Flags().StringVar(&f.model, "model", "", modelHelp)
 	cmd.Flags().StringVar(&field, "field", "", "field whose embeddings to export")
 	cmd.Flags().StringVar(&tower, "tower", "", "user or item: export the vectors of this tower of a retrieval model")
-	cmd.Flags().StringSliceVar(&f.keep, "keep", nil, "with --tower: the column that identifies a vector (default the item's id, or the number of the user's record)")
+	cmd.Flags().StringSliceVar(&f.keep, "keep", nil, "with --tower: the column that identifies a vector (default the id, or the number of a user's record that has a history or other columns)")
 	cmd.Flags().StringVar(&since, "since", "", "earlier artifact: list the values that were evicted since then")
 	cmd.Flags().StringVar(&align, "align-to", "", "earlier artifact: rotate the embeddings to match its embeddings")
 	cmd.Flags().StringArrayVar(&f.files, "data", nil, "file, glob, folder or URL with the values; repeatable, and more files may follow as arguments")
@@ -87,6 +88,9 @@ func (a *app) embed(ctx context.Context, f *predictFlags, field, tower, since, a
 		return fault.Input(errors.New("--tower is user or item, and does not go with --field, --since or --align-to"))
 	case tower != "":
 		return a.retrieve(ctx, f, func(ctx context.Context, r *predict.Retrieval, to *bufio.Writer) error {
+			if err := a.resident.useOwnCatalog(ctx, r.Model); err != nil {
+				return err
+			}
 			return r.WriteVectors(ctx, to, tower == "item")
 		})
 	}

@@ -43,7 +43,8 @@ DIR is an artifact, a model store, or the working directory of fathom run or tun
 tuning stands for its ensemble, if it has one. The model's checksums are verified
 first. FILE needs the columns that the model's fields read; labels are optional.
 --split scores a split of the model's job instead, and checks that the metrics are
-bit-identical to those reported in training.
+bit-identical to those reported in training. For the model of an event log, FILE needs
+only the ids of the users and the items.
 
 The output has one line per record, in the order of the files: the columns named by
 --keep, the probability of label 1, and the label if there is one. A summary follows on
@@ -165,11 +166,14 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 	}
 	log := slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	kept := cmp.Or(a.resident, &resident{})
-	scorer, err := predict.New(ctx, model, d, split, predict.Options{Format: f.format, Keep: f.keep,
-		Formulas: predict.Formulas{Escape: f.escapeFormulas}, Part: part, Reported: f.split, Explain: f.explain, Background: background, Log: log, Before: kept.scorer})
-	if input := new(dataset.InputError); errors.As(err, &input) && model.Members[0].Job.Spec.Data.Events != nil {
-		return fmt.Errorf("%w; this model was trained on an event log, so use fathom recommend to get items for a user", err)
+	o := predict.Options{Format: f.format, Keep: f.keep, Formulas: predict.Formulas{Escape: f.escapeFormulas}, Part: part,
+		Reported: f.split, Explain: f.explain, Background: background, Log: log, Before: kept.scorer}
+	if d.Events != nil && f.split == "" {
+		pairs := &completer{resident: a.resident, model: f.model}
+		defer func() { err = errors.Join(err, pairs.close()) }()
+		o.Complete = pairs.complete
 	}
+	scorer, err := predict.New(ctx, model, d, split, o)
 	if err != nil {
 		return err
 	}

@@ -175,6 +175,9 @@ func (a *app) retrieve(ctx context.Context, f *predictFlags, write func(context.
 	if r.Unmatched > 0 {
 		fmt.Fprintf(a.err, "warning: in %s records, %s\n", show.Grouped(r.Unmatched), r.Model.StrangerWarning())
 	}
+	if warning := r.Unfilled.Warning(r.Model); warning != "" {
+		r.Warnings = append(r.Warnings, warning)
+	}
 	for _, w := range r.Warnings {
 		fmt.Fprintln(a.err, "warning:", w)
 	}

@@ -33,10 +33,16 @@ func addRecord(r *engine.Request, columns []string, record Record) error {
 		if !ok && record != nil {
 			v, ok = nested(reflect.ValueOf(record), name)
 		}
+		column := r.Column([]byte(name))
+		if !ok {
+			v = reflect.Value{}
+			hasID := slices.ContainsFunc(r.Model().Sources(name), func(id string) bool { _, has := record[id]; return has })
+			ok = hasID || r.Kind(column) == dataset.ExtraColumn
+		}
 		if !ok {
 			return fmt.Errorf("there is no column %q: check its spelling, or set it to nil if the value is missing", name)
 		}
-		if err := addValue(r.Values, r.Column([]byte(name)), v); err != nil {
+		if err := addValue(r.Values, column, v); err != nil {
 			return err
 		}
 	}
@@ -105,7 +111,7 @@ func addValue(to *dataset.Values, column int, v reflect.Value) (err error) {
 	var weights []float64
 	read := func(v reflect.Value) dataset.Value {
 		x, bad := scalar(indirect(v))
-		if x.Rounded() && to.ReadsIDs(column) {
+		if x.Rounded() && (to.ReadsIDs(column) || to.Kind(column) == dataset.ExtraColumn) {
 			bad = errRounded
 		}
 		err = cmp.Or(err, bad)

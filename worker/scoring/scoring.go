@@ -82,6 +82,8 @@ const batchRecords = 256
 
 // Predict returns, for each record, one prediction for each of the Outputs. A model without tasks has one, the
 // probability of label 1. If any record cannot be scored, there are no predictions.
+//
+// For the model of an event log, a record needs only the log's columns of the user and the item.
 func (m *Model) Predict(ctx context.Context, records []Record) ([][]float32, error) {
 	r, err := m.begin(ctx)
 	if err != nil {
@@ -91,10 +93,16 @@ func (m *Model) Predict(ctx context.Context, records []Record) ([][]float32, err
 	all := make([][]float32, 0, len(records))
 	for batch := range slices.Chunk(records, batchRecords) {
 		r.Reset()
-		for i, record := range batch {
-			if err := addRecord(r, r.Columns(), record); err != nil {
-				return nil, fmt.Errorf("record %d: %w", len(all)+i, err)
+		err := r.Read(nil, func() error {
+			for i, record := range batch {
+				if err := addRecord(r, r.Columns(), record); err != nil {
+					return fmt.Errorf("record %d: %w", len(all)+i, err)
+				}
 			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
 		}
 		scores, err := r.Score(ctx)
 		if err != nil && len(all) > 0 {

@@ -27,6 +27,8 @@ type eventLog struct {
 	ids    dataset.IDs
 	// from is the hash of the model that this one updates, or empty.
 	from string
+	// sources has the result of Model.Sources.
+	sources map[string][]string
 	// towerEvents is how many of a history the user's tower gets.
 	towerEvents int
 	free        func() error
@@ -147,8 +149,28 @@ func (u *User) actions() []string {
 // ErrNoEvents is the error of a request for what only the model of an event log has.
 var ErrNoEvents = fault.Input(errors.New("user, events and explore need a model that was trained on an event log (docs/event-logs.md): give this one the user's columns"))
 
-// AddUser adds a record to a request to the model of an event log.
+// CheckTimed returns an error if the model is of an event log without a time.
+func (m *Model) CheckTimed() error {
+	if !m.log.about.Span.Timed() {
+		return events.ErrUntimed
+	}
+	return nil
+}
+
+// AddUser adds a record to a request for lists, to the model of an event log.
 func (r *Request) AddUser(u *User) error {
+	if err := r.recall(u); err != nil {
+		return err
+	}
+	r.N, r.users = len(r.users)+1, append(r.users, u)
+	return u.history.AddTo(r.Values, r.model.log.towerEvents)
+}
+
+// recall merges the stored history of a user with the events that the user brings. All routes go from an id to a history this way.
+func (r *Request) recall(u *User) error {
+	if err := r.model.CheckTimed(); err != nil && len(u.Timed) > 0 {
+		return fault.Input(fmt.Errorf("events: %w: send them without a time", err))
+	}
 	l, b := &r.model.log, r.catalog.blender
 	key := l.ids.Key(u.ID)
 	stored, err := l.users.Find(key)
@@ -169,6 +191,7 @@ func (r *Request) AddUser(u *User) error {
 	}
 	for i := range u.all {
 		e, known := &u.all[i], true
+		plain := e.number < 0 && e.Action == "" // an item that a request names without an action is a choice
 		if e.number < 0 {
 			e.number, known = b.Number(e.Item)
 		}
@@ -177,7 +200,7 @@ func (r *Request) AddUser(u *User) error {
 				u.Unknown = append(u.Unknown, e.Item)
 			}
 		}
-		if r.model.Data.Events.Weight(e.Action) <= 0 {
+		if !plain && r.model.Data.Events.Weight(e.Action) <= 0 {
 			continue
 		}
 		u.history = events.History{Items: append(u.history.Items, e.Item), Actions: append(u.history.Actions, e.Action)}
@@ -185,8 +208,7 @@ func (r *Request) AddUser(u *User) error {
 			u.numbers = append(u.numbers, e.number)
 		}
 	}
-	r.N, r.users = len(r.users)+1, append(r.users, u)
-	return u.history.AddTo(r.Values, l.towerEvents)
+	return nil
 }
 
 // lacking returns the events that a stored history does not have.

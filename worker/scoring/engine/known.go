@@ -65,6 +65,9 @@ func (r *Request) checkKnown() error {
 	for n := range b.N {
 		for i := range r.model.fields {
 			f, at := &r.model.fields[i], n*b.Fields+i
+			if r.filled && r.model.Supplies(f.column) { // a stored history also has rare items
+				continue
+			}
 			for _, k := range b.Keys[b.Offsets[at]:b.Offsets[at+1]] {
 				if k != f.missing && !f.computed && !r.model.knows(f, k) {
 					return fmt.Errorf("record %d: the model does not know the value of column %q", n, f.column)

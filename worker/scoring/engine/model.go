@@ -133,6 +133,9 @@ func (m *Model) prepareRequests(j *job.Job) (err error) {
 		}
 	}
 	m.values = values.WithLists(lists)
+	if m.Data.Events != nil {
+		m.acceptIDs()
+	}
 	for _, f := range m.artifact.Manifest.Fields {
 		if !f.Several {
 			values.Single(f.Name)

@@ -24,6 +24,9 @@ type Request struct {
 	Stages Stages
 	// Fault is set if scoring this request, or the batch that it was in, panicked.
 	Fault *Fault
+	// Unfilled is set by Read, and filled says that it has used some ids.
+	Unfilled Unfilled
+	filled   bool
 
 	model   *Model
 	catalog *Catalog
@@ -50,6 +53,7 @@ func (r *Request) Reset() {
 	r.Values.Reset()
 	r.users = nil
 	r.ranked = nil
+	r.Unfilled, r.filled = Unfilled{}, false
 	r.retrieved = r.retrieved[:0]
 	r.N, r.Strict, r.Fault, r.Stages = 0, false, nil, Stages{Begun: time.Now()}
 }

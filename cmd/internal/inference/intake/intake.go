@@ -92,6 +92,9 @@ func New(ctx context.Context, c Config, name string, models Models, to prometheu
 	in := &Intake{setting: s, limiter: rate.NewLimiter(rate.Limit(c.Rate), max(c.Rate, BatchMax))}
 	in.unlisted.Interval = time.Hour
 	err := models(func(all []*engine.Model) (err error) {
+		if err := all[0].CheckTimed(); err != nil {
+			return fault.Input(fmt.Errorf("%w: serve it without this flag, and send a user's new items with the request", err))
+		}
 		in.data, in.ids = all[0].Data, dataset.IDsOf(all[0].Data)
 		_, in.clock = all[0].LogEnd()
 		in.memory = newMemory(s)
@@ -188,6 +191,9 @@ func (in *Intake) Of(user string) []engine.Event {
 func (in *Intake) Prepare(ctx context.Context, m, current *engine.Model) error {
 	if m.Data.Events == nil {
 		return fault.Input(errors.New("--events needs the model of an event log"))
+	}
+	if err := m.CheckTimed(); err != nil {
+		return fault.Input(fmt.Errorf("--events: %w", err))
 	}
 	if !m.Continues(current) {
 		if _, err := in.reader.readAll(ctx, []*engine.Model{m}, m); err != nil {

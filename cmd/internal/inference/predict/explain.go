@@ -37,7 +37,7 @@ func (p *Predictions) prepareExplanations(ctx context.Context) (err error) {
 }
 
 func (p *Predictions) readBackground(ctx context.Context) (*dataset.Raw, error) {
-	data, err := dataset.OpenScoring(ctx, *p.Background, "test", p.Log)
+	data, _, err := p.open(ctx, *p.Background, "test")
 	if err != nil {
 		return nil, err
 	}

@@ -45,6 +45,8 @@ type Options struct {
 	Log        *slog.Logger
 	// Before may be closed Predictions of the same models, whose networks and buffers are taken over.
 	Before *Predictions
+	// Complete, unless it is nil, returns the same records with all columns of the model, and a warning or "".
+	Complete func(context.Context, job.Data) (job.Data, string, error)
 	// metricsOnly leaves out the unknown values and the segments.
 	metricsOnly bool
 }
@@ -91,11 +93,11 @@ func New(ctx context.Context, models *artifact.Models, d job.Data, split string,
 			d.TestShare, o.Part = o.Part, job.Share{}
 		}
 	}
-	data, err := dataset.OpenScoring(ctx, d, split, o.Log)
+	data, notices, err := o.open(ctx, d, split)
 	if err != nil {
 		return nil, err
 	}
-	p := &Predictions{Options: o, models: models, head: models.Members[0].Job.Head(), source: d, split: split, data: data, labelled: data.Labelled()}
+	p := &Predictions{Options: o, models: models, head: models.Members[0].Job.Head(), source: d, split: split, data: data, labelled: data.Labelled(), misfits: notices}
 	if p.Before = nil; o.Before != nil && o.Before.models == models {
 		p.scorer = o.Before.scorer
 	} else if p.scorer, err = models.Scorer(); err != nil {
@@ -106,6 +108,21 @@ func New(ctx context.Context, models *artifact.Models, d job.Data, split string,
 	}
 	p.evaluation = explain.Evaluation{Head: p.head, Segments: explain.Segments{Data: d, Split: split, Unknown: p.met}}
 	return p, nil
+}
+
+// open opens a split to be scored, and returns what Complete has to say about it.
+func (o *Options) open(ctx context.Context, d job.Data, split string) (data *dataset.Set, notices []dataset.Notice, err error) {
+	if o.Complete != nil {
+		var warning string
+		if d, warning, err = o.Complete(ctx, d); err != nil {
+			return nil, nil, err
+		}
+		if warning != "" {
+			notices = []dataset.Notice{{Text: warning}}
+		}
+	}
+	data, err = dataset.OpenScoring(ctx, d, split, o.Log)
+	return data, notices, err
 }
 
 // newUnknown returns a counter of the values that a model has no row for.

@@ -9,10 +9,12 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
@@ -36,7 +38,7 @@ func (r *Retrieval) userColumns(ctx context.Context) ([]string, error) {
 		return has, err
 	}
 	if !e.HasHistories() {
-		return nil, fault.Input(fmt.Errorf("the model was trained with histories: false, so the data need the column %s", job.HistoryItems))
+		return nil, errNoHistories
 	}
 	return []string{e.User}, nil
 }
@@ -49,6 +51,15 @@ func (r *Retrieval) itemColumn(ctx context.Context) ([]string, error) {
 	}
 	has, err := dataset.ColumnsAmong(ctx, r.Data, names...)
 	return append(has, names...)[:1], err
+}
+
+// actionColumn names that of an event log, if the files have it.
+func (r *Retrieval) actionColumn(ctx context.Context) ([]string, error) {
+	e := r.Model.Data.Events
+	if e == nil || e.Action == "" {
+		return nil, nil
+	}
+	return dataset.ColumnsAmong(ctx, r.Data, e.Action)
 }
 
 // retrieve sets the lists of some records.
@@ -207,7 +218,16 @@ func (r *Retrieval) WriteRecall(ctx context.Context, to *bufio.Writer, query eng
 	if err != nil {
 		return err
 	}
+	actions, err := r.actionColumn(ctx)
+	if err != nil {
+		return err
+	}
+	var measured int64
 	measure := func(row []string, l listed) {
+		if len(actions) > 0 && r.Model.Data.Events.Weight(strings.TrimSpace(r.cell(row, actions[0]))) <= 0 {
+			return
+		}
+		measured++
 		if r.Ranker == nil {
 			l.retrieved = l.hits
 		}
@@ -218,20 +238,23 @@ func (r *Retrieval) WriteRecall(ctx context.Context, to *bufio.Writer, query eng
 			}
 		}
 	}
-	err = r.eachList(ctx, query, item, func(*retrieved) error { return nil }, func(c *retrieved) error {
+	err = r.eachList(ctx, query, slices.Concat(item, actions), func(*retrieved) error { return nil }, func(c *retrieved) error {
 		for i, l := range c.lists {
 			measure(c.rows[i], l)
 		}
 		return nil
 	})
-	if err != nil || r.Records == 0 {
+	if err != nil || measured == 0 {
 		return cmp.Or(err, fault.Input(errors.New("the data have no record to measure on")))
+	}
+	if measured < r.Records {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("only %s of the records are measured, because the others are no positive interactions", show.Grouped(measured)))
 	}
 	if r.Format == "csv" {
 		fmt.Fprintln(to, "stage,k,recall,ndcg") // Flush tells the errors
 	}
 	for _, s := range stages {
-		if s.Recall, s.NDCG = s.Recall/float64(r.Records), s.NDCG/float64(r.Records); r.Format == "csv" {
+		if s.Recall, s.NDCG = s.Recall/float64(measured), s.NDCG/float64(measured); r.Format == "csv" {
 			fmt.Fprintf(to, "%s,%d,%.4f,%.4f\n", s.Stage, s.K, s.Recall, s.NDCG)
 		} else {
 			fmt.Fprintf(to, "%s\n", appendJSON(nil, s))

@@ -34,7 +34,9 @@ type Retrieval struct {
 	Records, Strangers int64
 	// Unmatched counts those that bring a history, of which the model knows no item.
 	Unmatched int64
-	Warnings  []string
+	// Unfilled counts those whose ids have given no history, or no columns of the item.
+	Unfilled engine.Unfilled
+	Warnings []string
 
 	columns []string // that are read
 }
@@ -53,6 +55,9 @@ type retrieved struct {
 	first, strangers, unmatched int64
 	rows                        [][]string
 	lists                       []listed
+	// unfilled is their part of that count, and sent has them with all columns of the model.
+	unfilled engine.Unfilled
+	sent     *dataset.Sent
 	output
 }
 
@@ -87,6 +92,8 @@ func (r *Retrieval) each(ctx context.Context, columns []string, work func(contex
 		r.Records += int64(len(c.rows))
 		r.Strangers += c.strangers
 		r.Unmatched += c.unmatched
+		r.Unfilled.Users += c.unfilled.Users
+		r.Unfilled.Items += c.unfilled.Items
 		return take(c)
 	}
 	m := trainer.Ordered[retrieved]{Threads: threads(), Read: read, Stages: []func(int, *retrieved) error{count}}
@@ -110,6 +117,14 @@ func (r *Retrieval) cell(row []string, column string) string {
 func (r *Retrieval) ask(m *engine.Model, columns []string, rows [][]string, f func(*engine.Request) error) error {
 	q := m.Request()
 	defer q.Close() // the caller keeps the model open
+	if err := r.add(q, columns, rows); err != nil {
+		return err
+	}
+	return f(q)
+}
+
+// add makes some columns of the rows the records of a request.
+func (r *Retrieval) add(q *engine.Request, columns []string, rows [][]string) error {
 	for i, row := range rows {
 		for _, name := range columns {
 			if err := q.AddCellOf(&r.Data, q.Column([]byte(name)), r.cell(row, name)); err != nil {
@@ -118,7 +133,7 @@ func (r *Retrieval) ask(m *engine.Model, columns []string, rows [][]string, f fu
 		}
 	}
 	q.N = len(rows)
-	return f(q)
+	return nil
 }
 
 // recordColumn numbers the records, from 1.
@@ -128,8 +143,21 @@ const recordColumn = "record"
 func (r *Retrieval) WriteVectors(ctx context.Context, to *bufio.Writer, item bool) (err error) {
 	d, width, at := r.Model.Data, r.Model.Head.Logits/2, 0
 	typed := r.Format == "arrow" && len(r.Keep) > 0
+	columns, err := r.towerColumns(ctx, d.TowerColumns(item))
+	if err != nil {
+		return err
+	}
+	id := d.Fields[d.ItemID()].Column
+	switch {
+	case item && slices.Contains(columns, id):
+		r.Keep = append(r.Keep, id)
+	case item:
+		r.Keep = append(r.Keep, d.Events.Item)
+	case d.Events != nil && !slices.Contains(columns, job.HistoryItems):
+		r.Keep = append(r.Keep, d.Events.User)
+	}
 	if item {
-		at, r.Keep = width, append(r.Keep, d.Fields[d.ItemID()].Column)
+		at = width
 	}
 	w := &vectorFile{to: to, format: r.Format, id: append(r.Keep, recordColumn)[0], formulas: &r.Formulas}
 	if typed {
@@ -140,7 +168,7 @@ func (r *Retrieval) WriteVectors(ctx context.Context, to *bufio.Writer, item boo
 	if err != nil {
 		return err
 	}
-	err = r.each(ctx, d.TowerColumns(item), func(ctx context.Context, c *retrieved) error {
+	err = r.each(ctx, columns, func(ctx context.Context, c *retrieved) error {
 		add := func(vectors []float32) error {
 			for i, row := range c.rows {
 				id := append(r.kept(row), fmt.Sprint(c.first+int64(i)+1))[0]
@@ -150,8 +178,11 @@ func (r *Retrieval) WriteVectors(ctx context.Context, to *bufio.Writer, item boo
 			}
 			return nil
 		}
-		return r.ask(r.Model, d.TowerColumns(item), c.rows, func(q *engine.Request) error { return q.Towers(ctx, add) })
+		return r.askByIDs(columns, c, func(q *engine.Request) error { return q.Towers(ctx, add) })
 	}, func(c *retrieved) error { return w.write(&c.output) })
+	if item {
+		r.Unfilled.Users = 0 // the records of items have no user
+	}
 	return cmp.Or(err, w.close())
 }
 

@@ -50,6 +50,9 @@ func NewVectors(ctx context.Context, of *export.Artifact, j *job.Job, d job.Data
 	}
 	fields := j.Spec.Data.ResolvedFields()
 	at := slices.IndexFunc(fields, func(f job.Field) bool { return f.Name == field })
+	if e := j.Spec.Data.Events; at < 0 && e != nil && field == e.User {
+		return nil, errors.New("the model describes users by their histories, so their vectors are those of --tower user")
+	}
 	if at < 0 {
 		var names []string
 		for _, f := range fields {

@@ -85,6 +85,9 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 	x.release()
 	x.writeScores(method, q, explanations)
 	h := w.Header()
+	if warning := q.Unfilled.Warning(q.Model()); warning != "" {
+		h.Set(warningHeader, warning)
+	}
 	if x.reader.blank != nil {
 		h.Set(warningHeader, "the records have none of the model's columns")
 	}

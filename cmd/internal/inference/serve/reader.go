@@ -128,7 +128,8 @@ func checkSomeColumn(r *engine.Request) error {
 		if r.Kind(c) == dataset.ExtraColumn {
 			continue
 		}
-		if r.Count(c) > 0 {
+		namesItems := r.Completes(c) && !r.Model().Supplies(name)
+		if r.Count(c) > 0 || namesItems {
 			return nil
 		}
 		names = append(names, name)
@@ -326,7 +327,7 @@ func (d *reader) fill(c, n int) (err error) {
 			return err
 		}
 	}
-	if !whole && d.objection == nil && !d.excused[c] && d.request.Kind(c) != dataset.ExtraColumn {
+	if !whole && d.objection == nil && !d.excused[c] && d.request.Kind(c) != dataset.ExtraColumn && !d.request.Completes(c) {
 		d.objection = fmt.Errorf("record %d has no column %q", has, d.request.Columns()[c])
 	}
 	for d.request.Count(c) < n {

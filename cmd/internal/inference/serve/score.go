@@ -87,7 +87,7 @@ func (s *Server) decoded(f *followed, version string, logs bool, decode decoder)
 	} else if kept != nil {
 		q.KeepOnly(kept)
 	}
-	if err := decode(q, items); err != nil {
+	if err := q.Read(f.events.Of, func() error { return decode(q, items) }); err != nil {
 		return nil, cmp.Or(err, q.Close())
 	}
 	return q, nil

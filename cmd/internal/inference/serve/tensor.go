@@ -91,7 +91,7 @@ func (in *inputs) read(r *engine.Request, items *completion, strict bool, pass f
 		return errors.New("the request has no inputs: send one for every column")
 	}
 	for c, name := range r.Columns() {
-		given := r.Count(c) > 0
+		given := r.Count(c) > 0 || r.Completes(c)
 		if !given && items.hasIDs() && items.has(c) {
 			if given, err = items.fill(c, r.N); err != nil {
 				return err

@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
+)
+
+// completer gives the records of fathom predict the histories and the items' columns that the model of an event log has for their ids.
+type completer struct {
+	resident *resident
+	model    string
+	// dirs are its temporary folders.
+	dirs []string
+}
+
+// complete implements predict.Options.Complete.
+func (c *completer) complete(ctx context.Context, d job.Data) (_ job.Data, warning string, err error) {
+	m, release, err := openKept(ctx, c.resident, engine.Open, c.model)
+	if err != nil {
+		return d, "", err
+	}
+	defer release() // read only
+	if err := c.resident.useOwnCatalog(ctx, m); err != nil {
+		return d, "", err
+	}
+	dir, err := os.MkdirTemp("", "fathom-")
+	if err != nil {
+		return d, "", err
+	}
+	c.dirs = append(c.dirs, dir)
+	r := &predict.Retrieval{Model: m, Data: d}
+	d, err = r.Complete(ctx, filepath.Join(dir, "records.parquet"))
+	return d, r.Unfilled.Warning(m), err
+}
+
+func (c *completer) close() (err error) {
+	for _, dir := range c.dirs {
+		err = errors.Join(err, os.RemoveAll(dir))
+	}
+	return err
+}
+
+// useOwnCatalog gives the model of an event log its own items again, which an earlier command may have replaced. r may be nil.
+func (r *resident) useOwnCatalog(ctx context.Context, m *engine.Model) error {
+	if m.Data.Events == nil {
+		return nil
+	}
+	return cmp.Or(r, &resident{}).loadCatalog(ctx, m, "", nil, engine.CatalogText{})
+}
