@@ -43,9 +43,9 @@ func (f *guessFlags) add(cmd *cobra.Command) {
 	})
 	cmd.Flags().StringSliceVar(&f.valid, "valid", nil, "files of the validation split (default: held out of DATA)")
 	cmd.Flags().StringSliceVar(&f.test, "test", nil, "files of the test split (default: held out of DATA)")
-	cmd.Flags().BoolVar(&f.events, "events", false, "the data are an event log, even if a column looks like a label: write a job that recommends items")
+	cmd.Flags().BoolVar(&f.events, "events", false, "the data are an event log, even if they have a label or a rating: write a job that recommends items")
 	cmd.Flags().StringArrayVar(&f.catalog, "catalog", nil, "`FILE` with one record for each item of an event log that may be recommended (repeatable; default: the items of the log)")
-	cmd.Flags().StringArrayVar(&f.columns, "column", nil, "`ROLE=COLUMN` names a column of an event log: "+strings.Join(draft.Roles(), ", ")+" (repeatable; default: found by its name)")
+	cmd.Flags().StringArrayVar(&f.columns, "column", nil, "`ROLE=COLUMN` names a column of an event log: "+strings.Join(draft.Roles(), ", ")+"; time= and action= say that there is none (repeatable; default: found by its name)")
 	cmd.Flags().Func("label-delay", "`DAYS` after which a label is complete, or 0; younger records wait for a later update (default: found by the rate of the labels)", func(text string) error {
 		days, err := strconv.ParseFloat(text, 64)
 		if err != nil || !(days >= 0) {

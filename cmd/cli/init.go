@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -39,8 +40,9 @@ that are left out, and which records are held out. If the label is not clear, fa
 lists the candidates and asks for --label. A label with many different numbers makes a
 regression, and one with more than two texts a multiclass task.
 
-A log of users, items and times without a label makes a recommender
-(docs/recommender.md). --events, --catalog and --column ask for one in any case.
+A log of users and items without a label makes a recommender (docs/recommender.md).
+--events, --catalog and --column ask for one in any case. A label then says which
+events are positive interactions.
 
 Files named train, valid and test become these splits. Name all of them, their folder,
 or only the training file.
@@ -105,9 +107,8 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	o.Data.Rules = job.RulesDefault
 	o.Data.Root = "."
 	o.Data.Train = files
-	if !o.Events {
-		draft.FindSplits(&o.Data)
-	}
+	o.Named = slices.Concat(files, o.Data.Valid)
+	draft.FindSplits(&o.Data)
 	made, err := draft.Look(ctx, o)
 	if err != nil {
 		return err

@@ -70,10 +70,34 @@ def check_click_rates(folder: Path) -> None:
     assert len(fathom.train(rows, label="label", epochs=1).predict(rows)) == 201
 
 
+def test_impressions_without_a_time_give_a_model_that_takes_ids() -> None:
+    shown = log(0).drop(columns="time").rename(columns={"who": "user_id", "item": "item_id"}).assign(clicked=1)
+    shown = pd.concat([shown, shown.assign(item_id=shown.item_id % 3 + 100, clicked=0)])
+    catalog = pd.DataFrame({"id": range(103), "aisle": [f"a{i // 20}" for i in range(103)]})
+    with pytest.warns(fathom.FathomWarning, match="only the events with"):
+        model = fathom.train(shown, label="clicked", catalog=catalog, epochs=4)
+    assert model.metrics["test"]["recall@10"] == model.result["recommender"]["methods"][0]["recall"] > 0.5
+
+    best = model.recommend([7, 8], k=3)["item"].to_pylist()
+    assert [int(item) // 20 for item in best] == [2, 2, 2, 3, 3, 3]
+    for ids in np.array([7, 8]), np.array([7.0, 8.0]), range(7, 9), iter("78"), pd.Index([7, 8]), pa.chunked_array([[7], [8]]):
+        assert model.recommend(ids, k=3)["item"].to_pylist() == best
+    assert model.recommend(pd.Series([7, 8]), k=3)["item"].tolist() == best
+
+    pairs = pd.DataFrame({"user_id": [7, 7, 8], "item_id": [41, 61, 61]})
+    scores = model.predict(pairs)
+    assert scores[0] > scores[1] < scores[2]
+    users = np.array(model.embeddings(pairs.user_id, tower="user")["vector"].tolist())
+    items = np.array(model.embeddings(pairs.item_id, tower="item")["vector"].tolist())
+    assert (users * items).sum(axis=1) == pytest.approx(scores.tolist(), abs=1e-5)
+    with pytest.raises(fathom.InputError, match="the log has no time"):
+        model.update(shown)
+
+
 def test_the_manuals_sql_compares_the_arms(tmp_path, monkeypatch):
     root = Path(__file__).parents[3]
     monkeypatch.chdir(tmp_path)
-    log(0)[:1000].rename(columns={"who": "user"}).to_csv("log.csv", index=False)
+    log(0)[:1000].set_axis(["user_id", "Stock Code", "at"], axis=1).to_csv("log.csv", index=False)
     model = fathom.train("log.csv", epochs=1)
     flags = "--events events --events-flush 1s --log-requests log --log-sample 1 --split 1=50,current=50"
     with serving("--model", model.path, *flags.split()) as ready:
@@ -82,5 +106,11 @@ def test_the_manuals_sql_compares_the_arms(tmp_path, monkeypatch):
             client.send_events([{"user": user, "item": client.recommend(user)[0]["item"]}])
     sql = (root / "docs/shop.md").read_text().split("```sql")[1].split("```")[0]
     script = "deploy/sql/click_rates.sql"
-    db = duckdb.connect().execute(sql.replace(f".read {script}", (root / script).read_text()))
+    sql = sql.replace(f".read {script}", (root / script).read_text())
+    with pytest.raises(duckdb.BinderException):
+        duckdb.connect().execute(sql)
+    for old, new in ("user", "user_id"), ("item", "Stock Code"), ("time", "at"):
+        sql = sql.replace(f": '{old}'", f": '{new}'", 1)
+    db = duckdb.connect().execute(sql)
+    assert {"user_id", "Stock Code", "label"} <= set(pd.read_parquet("ranker.parquet").columns)
     assert db.sql("SELECT version, click_rate FROM click_rates").fetchall() == [("1", 0.1), ("current", 0.1)]

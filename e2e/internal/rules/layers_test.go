@@ -274,7 +274,7 @@ var layers = map[string][]string{
 	"e2e/search":           {}, // has nothing any more
 	"e2e/security":         {"e2e/internal/hold", "e2e/internal/tier", "proto", "proto/identity", "e2e/process"},
 	"e2e/scale":            {"e2e/internal/tier", "coordinator/job", "e2e/process"},
-	"e2e/serving":          {"e2e/internal/tier", "proto", "e2e/process", "ps/export"},
+	"e2e/serving":          {"worker/scoring", "e2e/internal/tier", "proto", "e2e/process", "ps/export"},
 	"e2e/internal/api":     {},
 	"e2e/internal/rules":   {},
 	"e2e/internal/testlog": {},

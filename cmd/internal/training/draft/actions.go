@@ -11,13 +11,15 @@ import (
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 var (
 	// rejections are the actions by which users say that they do not want an item. nonChoices say nothing about that.
-	rejections = strings.Fields(`dislike disliked thumbsdown thumbdown downvote hide hidden block blocked notinterested dismiss dismissed return returned refund refunded`)
-	nonChoices = strings.Fields(`impression impressions shown exposure skip skipped remove removed removefromcart cartremove removefromwishlist unlike unfavorite unfollow cancel cancelled canceled`)
+	rejections = strings.Fields(`dislike disliked thumbsdown thumbdown downvote downvoted hate hated hide hidden block blocked notinterested dismiss dismissed return returned refund refunded`)
+	nonChoices = strings.Fields(`impression impressions shown exposure skip skipped remove removed removefromcart cartremove removefromwishlist unlike unfavorite unfollow cancel cancelled canceled
+		no not non noclick nonclick notclicked unclicked ignore ignored negative down`)
 )
 
 // proposedWeight returns the setting of an action that its name suggests.
@@ -29,7 +31,7 @@ func proposedWeight(action string) any {
 	switch {
 	case named(rejections):
 		return job.ActionNever
-	case named(nonChoices):
+	case named(nonChoices), number(action) < 0:
 		return 0
 	}
 	return 1
@@ -49,12 +51,19 @@ func (d *Draft) readEvents(ctx context.Context, events int64) error {
 	chosen := map[string]bool{}
 	byAction := map[[2]uint64][]int64{} // a purchase after its view is no return
 	ids := dataset.IDsOf(data)
+	var times dataset.TimeCheck
 	bad, err := dataset.ReadEvents(ctx, data, job.Share{}, func(e dataset.Event) error {
 		if d.actions[e.Action] == 0 && len(d.actions) <= manyValues {
-			chosen[e.Action] = proposedWeight(e.Action) == 1
+			chosen[e.Action] = d.weightOfAction(e.Action) == 1
 		}
 		if _, listed := chosen[e.Action]; listed {
 			d.actions[e.Action]++
+		} else if d.outcome != nil && d.weightOfAction(e.Action) != 1 {
+			const refusal = "the label %q has over %d different values, which are too many for the actions of a log: give it two values, or remove the negative events from the files"
+			return fault.Input(fmt.Errorf(refusal, d.outcome.name, manyValues))
+		}
+		if e.User != 0 && e.Item != 0 {
+			times.Add(e)
 		}
 		if e.Rounded {
 			rounded++
@@ -75,9 +84,27 @@ func (d *Draft) readEvents(ctx context.Context, events int64) error {
 	if rounded > 0 {
 		d.warn("%s", dataset.RoundedIDs(rounded, d.data.Events))
 	}
-	d.repeats, _ = repeatsOf(pairs)
-	_, d.returns = repeatsOf(byAction)
-	return err
+	if err != nil {
+		return err
+	}
+	d.checkEventTimes(times)
+	if d.data.Events.Time != "" {
+		d.repeats, _ = repeatsOf(pairs)
+		_, d.returns = repeatsOf(byAction)
+	}
+	return nil
+}
+
+// checkEventTimes takes a column that is no time out of the job, and says what a log without one cannot do.
+func (d *Draft) checkEventTimes(times dataset.TimeCheck) {
+	e := d.data.Events
+	if why := times.Objection(); e.Time != "" && why != "" {
+		d.warn("%s counts as no time, because %s", quote(e.Time), why)
+		e.Time = ""
+	}
+	if e.Time == "" {
+		d.remarks = append(d.remarks, "no time: a random tenth of the events is held out, and the model cannot be updated or take live events; --column time=NAME names a time")
+	}
 }
 
 // repeatsOf returns the share of the visits to an item that are not the user's first, and that of the events which return to it
@@ -103,6 +130,9 @@ func repeatsOf(pairs map[[2]uint64][]int64) (repeats, returns float64) {
 }
 
 func (d *Draft) repeatsRemark() string {
+	if d.data.Events.Time == "" {
+		return "without a time, a user's events with one item count once, and items that a user has had are not recommended"
+	}
 	if d.repeats < repeatsMin {
 		return fmt.Sprintf("%.1f%% of the positive interactions repeat an item from an earlier visit, so items that a user has had are not recommended", 100*d.repeats)
 	}
@@ -113,7 +143,7 @@ func (d *Draft) repeatsRemark() string {
 func (d *Draft) namedActions() (actions []string, share func(string) string) {
 	var all int64
 	for action, n := range d.actions {
-		if all += n; action != "" {
+		if all += n; action != "" || d.outcome != nil {
 			actions = append(actions, action)
 		}
 	}
@@ -127,10 +157,10 @@ func (d *Draft) actionLines() (lines []string) {
 	var listed []string
 	for _, action := range actions {
 		listed = append(listed, quote(action)+" "+share(action))
-		switch proposedWeight(action) {
-		case job.ActionNever:
+		switch weight := d.weightOfAction(action); {
+		case weight == job.ActionNever:
 			lines = append(lines, quote(action)+" is not a positive interaction, and hides the item from that user")
-		case 0:
+		case weight == 0 && d.outcome == nil: // a label has its own remark
 			lines = append(lines, quote(action)+" is not a positive interaction, so the model does not learn from it")
 		}
 	}
@@ -147,6 +177,6 @@ func (d *Draft) writeActions(w *writer) {
 		if i == 0 {
 			w.line(3, "actions:  # the weight of each: 0 is not a positive interaction, and never also hides the item from that user")
 		}
-		w.line(4, fmt.Sprintf("%s: %v  # %s of the events", quote(action), proposedWeight(action), share(action)))
+		w.line(4, fmt.Sprintf("%s: %v  # %s of the events", quote(action), d.weightOfAction(action), share(action)))
 	}
 }

@@ -13,17 +13,25 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// catalogColumns reads those of the catalog as the job will.
-func (d *Draft) catalogColumns(ctx context.Context) ([]*column, error) {
+// catalogColumns reads those of the catalog as the job will. id is the one with the ids of the items, or nil. logged has those of the log.
+func (d *Draft) catalogColumns(ctx context.Context, logged *column) (columns []*column, id *column, err error) {
 	data, err := dataset.Recognise(ctx, job.Data{Rules: d.data.Rules, Root: d.data.Root, Train: d.data.Catalog, Encoding: d.data.Encoding})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	t, err := dataset.Look(ctx, data)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	columns := withoutAdded(columnsOf(t, data.Format), t)
+	if t.Broken != nil {
+		return nil, nil, fault.Input(fmt.Errorf("%w; correct or remove such lines, because a catalog cannot skip any", t.Broken))
+	}
+	columns = withoutAdded(columnsOf(t, data.Format), t)
+	id = cmp.Or(columnNamed(columns, d.data.Events.Item), columnNamed(columns, "id"), idOf(columns, itemWords))
+	if data.Header != nil && !*data.Header {
+		id = slices.MaxFunc(columns, func(a, b *column) int { return a.valuesShared(logged) - b.valuesShared(logged) })
+		d.remarks = append(d.remarks, fmt.Sprintf("the catalog has no header, so its columns are named by their numbers; column %s has the ids", id.name))
+	}
 	shared := job.FormatNamed(d.data.Format).Delimiter != ""
 	if data.Decimal = d.data.Decimal; !shared { // only a job that reads text has the setting
 		data.Decimal = "."
@@ -34,17 +42,45 @@ func (d *Draft) catalogColumns(ctx context.Context) ([]*column, error) {
 	if remark := findDates(columns, &d.data); remark != "" {
 		d.warn("%s", remark)
 	}
-	return columns, nil
+	return columns, id, nil
+}
+
+// valuesShared counts the different values that two columns have in common.
+func (c *column) valuesShared(other *column) (n int) {
+	for value := range c.counts {
+		if other.counts[value] > 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// checkCatalog reads all of the catalog as the job will, so that a job is not written only to fail.
+func (d *Draft) checkCatalog(ctx context.Context) error {
+	if len(d.data.Catalog) == 0 {
+		return nil
+	}
+	j, err := job.Parse("job.yaml", d.YAML("catalog"), nil)
+	if err != nil {
+		return fault.Input(fmt.Errorf("these files and flags make no valid job: %w", err))
+	}
+	data := j.Spec.Data
+	data.Root = d.data.Root
+	items, err := dataset.ReadItemTable(ctx, data, false)
+	if err != nil {
+		return err
+	}
+	return items.CheckIDs(dataset.IDsOf(data))
 }
 
 // findItemFields makes the fields of the item's tower, its id first. Their columns are typed like those of a table without labels.
-func (d *Draft) findItemFields(ctx context.Context, types map[string]string) (err error) {
+func (d *Draft) findItemFields(ctx context.Context, logged *column, types map[string]string) (err error) {
 	id, columns := field{Field: job.Field{Name: d.data.Events.Item}}, []*column(nil)
 	if len(d.data.Catalog) > 0 {
-		if columns, err = d.catalogColumns(ctx); err != nil {
+		if columns, id.of, err = d.catalogColumns(ctx, logged); err != nil {
 			return fmt.Errorf("--catalog: %w", err)
 		}
-		if id.of = cmp.Or(columnNamed(columns, id.Name), columnNamed(columns, "id"), idOf(columns, itemWords)); id.of == nil {
+		if id.of == nil {
 			return fault.Input(fmt.Errorf("the catalog needs a column %q with the ids of the items; its columns are %s", id.Name, names(columns)))
 		}
 		id.Name = id.of.name

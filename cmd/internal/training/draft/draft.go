@@ -28,6 +28,8 @@ type Options struct {
 	// Events says that the data are an event log, and Columns names those of some Roles.
 	Events  bool
 	Columns map[string]string
+	// Named has the training and validation files as the user has named them, before FindSplits.
+	Named []string
 	// Follows says that the data are only the first files of a follower.
 	Follows bool
 	// LabelDelay is in days, and nil to find out.
@@ -51,6 +53,8 @@ type Draft struct {
 	repeats float64          // the share of an event log's choices that repeat an item of their user
 	returns float64          // the share of its positive interactions that go back to an item within one visit
 	actions map[string]int64 // how many events each of its actions has
+	// outcome is the label of an event log, or nil.
+	outcome *outcome
 	// listwise says that the loss gets such a term.
 	listwise bool
 	// minCount is that of the embeddings, or 0 for the default.

@@ -88,7 +88,18 @@ func (d *Draft) findID(role string, candidates []*column) *column {
 	return found
 }
 
-// findEvents gives the columns of an event log their roles.
+// roleIDs is idsOf, or else the columns whose names end like an id of the role, such as clicked_item_id.
+func roleIDs(columns []*column, words []string) []*column {
+	if found := idsOf(columns, words); len(found) > 0 {
+		return found
+	}
+	return slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
+		name := wordsOf(c.name)
+		return len(name) < 3 || name[len(name)-1] != "id" || !slices.Contains(words, name[len(name)-2])
+	})
+}
+
+// findEvents gives the columns of an event log their roles. An empty name among those given says that there is no time, or no action.
 func (d *Draft) findEvents(columns []*column, given map[string]string) (*job.Events, error) {
 	free := slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return slices.Contains(slices.Collect(maps.Values(given)), c.name) })
 	first := func(test func(*column) bool) *column {
@@ -98,14 +109,14 @@ func (d *Draft) findEvents(columns []*column, given map[string]string) (*job.Eve
 		return nil
 	}
 	clock, remark := findClock(columns, nil, func(c *column) bool { return c.name == given["action"] })
-	if remark != "" && given["time"] == "" {
+	if _, named := given["time"]; remark != "" && !named {
 		d.remarks = append(d.remarks, remark)
 	}
 	id := func(role string, words []string) *column {
 		if given[role] != "" {
 			return nil
 		}
-		return d.findID(role, idsOf(free, words))
+		return d.findID(role, roleIDs(free, words))
 	}
 	guesses := []*column{id("user", userWords), id("item", itemWords),
 		cmp.Or(clock, idOf(free, []string{"time", "timestamp", "ts"})),
@@ -114,8 +125,9 @@ func (d *Draft) findEvents(columns []*column, given map[string]string) (*job.Eve
 		})}
 	e := new(job.Events)
 	for i, to := range []*string{&e.User, &e.Item, &e.Time, &e.Action} {
-		role := Roles()[i]
+		role, optional := Roles()[i], to == &e.Time || to == &e.Action
 		switch name, named := given[role]; {
+		case named && name == "" && optional:
 		case named && columnNamed(columns, name) == nil:
 			return nil, fmt.Errorf("there is no column %q for the %s; the columns are %s", name, role, names(columns))
 		case named:
@@ -125,8 +137,8 @@ func (d *Draft) findEvents(columns []*column, given map[string]string) (*job.Eve
 		case to == &e.Time && first(func(c *column) bool { return c.ambiguity() != "" }) != nil:
 			return nil, errors.New(first(func(c *column) bool { return c.ambiguity() != "" }).ambiguity())
 		case to == &e.Time && remark != "":
-			return nil, errors.New(remark)
-		case to != &e.Action:
+			return nil, fmt.Errorf(`%s, or train without a time with --clock ""`, remark)
+		case !optional:
 			return nil, fmt.Errorf("no column of the event log looks like the %s: name it with --column %[1]s=NAME; the columns are %s", role, names(columns))
 		}
 	}
@@ -134,20 +146,24 @@ func (d *Draft) findEvents(columns []*column, given map[string]string) (*job.Eve
 }
 
 // eventsHint is for data that could be an event log, and are not taken for one.
-const eventsHint = "to recommend items from these users, items and times instead, add --events"
+const eventsHint = "to recommend items to users instead, add --events, and name their columns with --column ROLE=COLUMN if need be"
+
+// untimedColumns is how many columns a table without a time may have and still pass for an event log: the user, the item and a count.
+const untimedColumns = 3
 
 // proposeEvents returns a job if the user has asked for an event log, or if the data are one and have nothing like a label.
 // Otherwise it reports whether they could be one.
 func proposeEvents(ctx context.Context, t *dataset.Table, o Options) (_ *Draft, could bool, err error) {
-	labelled := o.Label+o.Positive+o.Data.Weight+o.Data.Group != "" || len(o.Data.Valid)+len(o.Data.Test) > 0
-	if labelled && o.Events {
-		return nil, false, fault.Input(errors.New("an event log has no label, weights, groups or splits, because its newest events are held out: leave out those flags and files"))
+	tabular := o.Data.Weight+o.Data.Group != "" || len(o.MoreLabels) > 0
+	if tabular && o.Events {
+		return nil, false, fault.Input(errors.New("an event log has no sample weights, no groups and at most one label: leave out those flags"))
 	}
 	var named []*column
 	for _, name := range t.Columns {
 		named = append(named, &column{name: name})
 	}
-	if labelled || !o.Events && (idOf(named, userWords) == nil || idOf(named, itemWords) == nil) {
+	hasIDs := len(roleIDs(named, userWords)) > 0 && len(roleIDs(named, itemWords)) > 0
+	if !o.Events && (tabular || o.Label+o.Positive != "" || !hasIDs) {
 		return nil, false, nil
 	}
 	columns := withoutAdded(columnsOf(t, o.Data.Format), t)
@@ -157,25 +173,56 @@ func proposeEvents(ctx context.Context, t *dataset.Table, o Options) (_ *Draft, 
 		d.warn("%s", remark)
 	}
 	d.data.Events, err = d.findEvents(columns, o.Columns)
-	if label, _, candidates := guessLabel(columns); !o.Events && (err != nil || label != nil || slices.ContainsFunc(candidates, (*column).flag)) {
-		return nil, err == nil, nil
-	} else if err != nil {
+	if !o.Events {
+		label, _, candidates := guessLabel(columns)
+		labelled := label != nil || slices.ContainsFunc(candidates, (*column).flag)
+		if err != nil || labelled || d.data.Events.Time == "" && len(columns) > untimedColumns {
+			return nil, err == nil, nil
+		}
+	}
+	if err != nil {
 		return nil, false, fault.Input(err)
 	}
-	if err := d.readEvents(ctx, t.Estimated); err != nil {
-		return nil, false, err
-	}
-	return d, false, d.findItemFields(ctx, o.Types)
+	return d, false, d.completeEvents(ctx, t, columns, o)
 }
 
-func (d *Draft) roles() string {
-	e := d.data.Events
-	roles := fmt.Sprintf("user: %s, item: %s, time: %s", quote(e.User), quote(e.Item), quote(e.Time))
-	if e.Action != "" {
-		roles += ", action: " + quote(e.Action)
+// completeEvents decides all else about a log whose user, item and time are known.
+func (d *Draft) completeEvents(ctx context.Context, t *dataset.Table, columns []*column, o Options) error {
+	if err := d.findAction(columns, o); err != nil {
+		return fault.Input(err)
 	}
-	return roles
+	if err := d.joinSplits(ctx, o); err != nil {
+		return err
+	}
+	if err := d.readEvents(ctx, t.Estimated); err != nil {
+		return err
+	}
+	if d.outcome != nil {
+		d.describeOutcome()
+	}
+	all := slices.Clone(t.Columns)
+	for _, c := range t.Unusable {
+		all = append(all, c.Name)
+	}
+	d.describeUnread(all, columns)
+	if err := d.findItemFields(ctx, columnNamed(columns, d.data.Events.Item), o.Types); err != nil {
+		return err
+	}
+	return d.checkCatalog(ctx)
 }
+
+// roleLines returns the settings that name the log's columns.
+func (d *Draft) roleLines() (lines []string) {
+	e := d.data.Events
+	for i, column := range []string{e.User, e.Item, e.Time, e.Action} {
+		if column != "" {
+			lines = append(lines, Roles()[i]+": "+quote(column))
+		}
+	}
+	return lines
+}
+
+func (d *Draft) roles() string { return strings.Join(d.roleLines(), ", ") }
 
 // writeEvents writes the rest of the job, from within spec.data.
 func (d *Draft) writeEvents(w *writer) {
@@ -187,8 +234,8 @@ func (d *Draft) writeEvents(w *writer) {
 		w.line(2, "events: {"+d.roles()+"}")
 	} else {
 		w.line(2, "events:")
-		for i, column := range []string{e.User, e.Item, e.Time, e.Action} {
-			w.line(3, Roles()[i]+": "+quote(column))
+		for _, line := range d.roleLines() {
+			w.line(3, line)
 		}
 		d.writeActions(w)
 	}
@@ -199,12 +246,15 @@ func (d *Draft) writeEvents(w *writer) {
 	for _, in := range d.data.Dense {
 		item = append(item, in.Name)
 	}
+	if len(item) == 0 { // a short job has its own fields and tasks
+		return
+	}
 	w.line(2, "# "+d.repeatsRemark()+".")
 	w.line(2, fmt.Sprintf("tasks: [{name: next, type: retrieval, item: %s, repeats: %t}]", list(item), d.repeats >= repeatsMin))
 	d.writeDense(w)
 	all := Draft{fields: append(slices.Clone(d.fields), field{Field: job.Field{Name: job.HistoryItems, Sequence: "history", Share: item[0]}, why: "the user's earlier items"})}
 	all.fields[0].MinCount, all.fields[0].why = 3, "rare and new items share one embedding"
-	if d.data.Events.Action != "" {
+	if d.data.Events.Action != "" && d.outcome == nil {
 		all.fields = append(all.fields, field{Field: job.Field{Name: job.HistoryActions, Sequence: "history"}, why: "what the user did with them"})
 	}
 	all.writeFields(w)

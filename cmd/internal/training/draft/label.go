@@ -61,17 +61,23 @@ func findLabel(columns []*column, name, positive, kind string, grouped bool) (*l
 		return take(c, why)
 	}
 	if len(candidates) == 0 {
-		return nil, fmt.Errorf("no column looks like a label with two values: name it with --label; the columns are %s", names(columns))
+		return nil, noLabel{fmt.Errorf("no column looks like a label with two values: name it with --label; the columns are %s", names(columns))}
 	}
 	var listed []string
 	for _, c := range candidates {
 		listed = append(listed, fmt.Sprintf("%q (%s)", c.name, c.examples()))
 	}
 	if len(listed) == 1 {
-		return nil, fmt.Errorf("the label could be %s, but nothing says so: name it with --label; the columns are %s", listed[0], names(columns))
+		return nil, noLabel{fmt.Errorf("the label could be %s, but nothing says so: name it with --label; the columns are %s", listed[0], names(columns))}
 	}
-	return nil, fmt.Errorf("several columns could be the label: name one with --label: %s", some(listed, 12))
+	return nil, noLabel{fmt.Errorf("several columns could be the label: name one with --label: %s", some(listed, 12))}
 }
+
+// noLabel is the error of data in which no column stands out as the label.
+type noLabel struct{ error }
+
+// byName is how guessLabel has found a column whose name says that it is the label.
+const byName = "by its name"
 
 // guessLabel returns the label and how it was found, or else the candidates, the likeliest first.
 func guessLabel(columns []*column) (found *column, why string, candidates []*column) {
@@ -84,7 +90,7 @@ func guessLabel(columns []*column) (found *column, why string, candidates []*col
 		if all := having(func(c *column) bool {
 			return strings.EqualFold(c.name, name) && (name == labelNames[0] || len(c.counts) <= classesMax || c.numeric() && c == columns[len(columns)-1] && name != "y")
 		}); len(all) == 1 {
-			return all[0], "by its name", nil
+			return all[0], byName, nil
 		}
 	}
 	if len(columns) == 0 {
@@ -100,7 +106,7 @@ func guessLabel(columns []*column) (found *column, why string, candidates []*col
 			two(c) && c.named(labelNames[:2]...) || two(c) && c == last && c.named(outcomes...)
 	})
 	if len(named) == 1 {
-		return named[0], "by its name", nil
+		return named[0], byName, nil
 	}
 	flags := having(func(c *column) bool { return c.flag() && !c.named(attributes...) })
 	rated := having(func(c *column) bool { return c.called(ratings) && c.numeric() && len(c.counts) <= gradesMax })
@@ -112,7 +118,7 @@ func guessLabel(columns []*column) (found *column, why string, candidates []*col
 	switch {
 	case len(named) > 0:
 	case len(rated) == 1 && len(flags) == 0 && !slices.ContainsFunc(slices.Concat(suggestive, ending), two):
-		return rated[0], "by its name", nil
+		return rated[0], byName, nil
 	case len(flags) == 1 && (flags[0] == last || len(rated) == 0 && !slices.ContainsFunc(suggestive, func(c *column) bool { return c != flags[0] }) &&
 		(len(ending) == 0 || flags[0] == columns[0] && !two(last))):
 		return flags[0], "as the only column with the values of a label", nil

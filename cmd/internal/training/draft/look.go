@@ -2,6 +2,7 @@ package draft
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -66,7 +67,14 @@ func look(ctx context.Context, o Options) (_ *Draft, err error) {
 	}
 	var t Tables
 	t.Train, err = dataset.LookAt(ctx, d, "train", sampleRecords)
-	if err == nil && len(d.Valid) > 0 {
+	if err != nil {
+		return nil, err
+	}
+	made, couldBeEvents, err := proposeEvents(ctx, t.Train, o)
+	if made != nil || err != nil {
+		return made, err
+	}
+	if len(d.Valid) > 0 {
 		t.Valid, err = dataset.LookAt(ctx, d, "valid", validRecords)
 	}
 	if err == nil && len(d.Test) > 0 {
@@ -75,11 +83,8 @@ func look(ctx context.Context, o Options) (_ *Draft, err error) {
 	if err != nil {
 		return nil, err
 	}
-	made, couldBeEvents, err := proposeEvents(ctx, t.Train, o)
-	if made != nil || err != nil {
-		return made, err
-	}
-	if made, err = New(t, o); err != nil && couldBeEvents {
+	made, err = New(t, o)
+	if err != nil && (couldBeEvents || errors.As(err, new(noLabel))) {
 		return nil, fault.Input(fmt.Errorf("%w; %s", err, eventsHint))
 	} else if err != nil {
 		return nil, fault.Input(err)

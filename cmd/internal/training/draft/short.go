@@ -27,7 +27,8 @@ func Propose(ctx context.Context, short *job.Job, flags Options) (text []byte, s
 	o := optionsOf(given)
 	o.Data.Root = root
 	o.take(flags)
-	if !o.Events && !bucket.IsURL(root) {
+	o.Named = slices.Concat(o.Data.Train, o.Data.Valid)
+	if !bucket.IsURL(root) {
 		findSplitsBelow(&o.Data)
 	}
 	d, err := Look(ctx, o)

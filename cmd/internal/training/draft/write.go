@@ -310,6 +310,9 @@ func (d *Draft) Summary() (lines []string) {
 			lines = append(lines, kind.what+": "+some(kind.names, most))
 		}
 	}
+	if len(texts) > 0 {
+		lines = append(lines, "texts: a model with free text cannot be exported to ONNX; --type COLUMN=drop leaves a column out")
+	}
 	if len(left) > most {
 		left = append(left[:most], fmt.Sprintf("left out %d more; the job says why", len(left)-most))
 	}

@@ -81,12 +81,13 @@ class Client:
         try:
             with urllib.request.urlopen(request, timeout=self._timeout, context=self._tls) as response:
                 answer = json.load(response)
+                warning = answer.get("warning") or response.headers.get("Fathom-Warning")
         except urllib.error.HTTPError as error:
             with error:
                 told = json.load(error).get("error") if error.headers.get_content_type() == "application/json" else None
             raise (InputError if error.code == HTTPStatus.BAD_REQUEST else FathomError)(told or str(error), error.code) from None
         except OSError as error:
             raise FathomError(f"{self._url} does not answer: {error}") from error
-        if "warning" in answer:
-            warn(answer["warning"])
+        if warning:
+            warn(warning)
         return answer

@@ -3,7 +3,7 @@
 import os
 import re
 import sys
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -101,6 +101,27 @@ def _column(name: object, values: Any, strict: bool) -> pa.Array:
 def _text(value: object) -> str | None:
     text = str(value)
     return None if not isinstance(value, str) and text in ("None", "nan", "<NA>", "NaT") else text
+
+
+def is_sequence(data: Data) -> bool:
+    """Report whether data are a single column of values, and neither a table nor a path."""
+    table = hasattr(data, "columns") or isinstance(data, Mapping | pa.RecordBatchReader)
+    return not table and isinstance(data, Iterable) and not isinstance(data, str | bytes)
+
+
+def plain_values(column: Data) -> list[Any]:
+    """Return the values of a sequence of any library as those of Python."""
+    convert = getattr(column, "to_pylist", None) or getattr(column, "tolist", None)
+    return list(convert() if convert else column)
+
+
+def ids(values: list[Any]) -> pa.Array:
+    """Convert ids to text. Floats and bytes keep their type, so that they are read like those of a table."""
+    if any(isinstance(value, list | tuple | Mapping) for value in values):
+        raise InputError("an id is a text or a number: give a flat sequence of them, or a table with named columns")
+    if any(isinstance(value, float | bytes) for value in values):
+        return _column("ids", values, False)
+    return pa.array(map(_text, values), pa.string())
 
 
 def in_memory(data: Data) -> bool:

@@ -59,7 +59,7 @@ def _doubts(summary: str) -> str:
     """Return what a user must know of the output of init: which columns it left out, and which label it took for positive."""
     lines = summary.split("\n\n")[0].splitlines()
     if summary.startswith("event log"):
-        return "\n".join(line for line in lines if line.startswith("warning"))
+        return "\n".join(line for line in lines if line.startswith(("warning", "left out", "label ")))
     kinds = ("numbers:", "categories:", "texts:", "vectors:", "crosses")
     usual = (*kinds, "groups of about", "validation", "test split", *([] if "is a guess" in summary else ["label "]))
     return "\n".join(line for line in lines if not line.startswith(usual) and not line.endswith("by --type"))

@@ -130,7 +130,7 @@ def _draft(file: Path, splits: Json, table: pa.Table | None, settings: Json, eve
             types.setdefault(name, "categorical")
     features = {name: column for name, column in columns.items() if name not in (*types, *labels, weight, guesses["group"])}
     others = {name: [quoted(path) for path in splits.pop(name, [])] for name in ("valid", "test")}
-    if label is None:  # only an event log has a catalog and no label
+    if label is None or not _setting(settings, "spec.data.tasks"):  # else the catalog is that of a retrieval task on records
         others["catalog"] = splits.pop("catalog", [])
     write_job(file, [*splits.pop("train"), *flags(weight=weight, **others, **guesses)], types, features, every_column)
 

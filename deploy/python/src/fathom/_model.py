@@ -85,10 +85,17 @@ class Model:
 
     @property
     def metrics(self) -> dict[str, Json]:
-        """The scores by split, such as metrics["test"]["auc"]. Those of records that the final stage has trained on are from before it."""
+        """The scores by split, such as metrics["test"]["auc"]. Those of records that the final stage has trained on are from before it.
+
+        For an event log, metrics["test"]["recall@10"] is that of the served lists on the held-out events, as in the report.
+        """
         names = {"samples": "samples", "auc": "auc", "gauc": "gauc", "log_loss": "logloss"}  # as in result.json
         scores = [*self._manifest.get("measured_scores", []), *self._manifest["scores"]]
-        return {s["split"]: {names[key]: s[key] for key in s if key in names} | s.get("values", {}) for s in scores}
+        by_split = {s["split"]: {names[key]: s[key] for key in s if key in names} | s.get("values", {}) for s in scores}
+        if (lists := self.result.get("recommender", {})).get("events"):
+            served, k = lists["methods"][0], lists["k"]
+            by_split["test"] = {"samples": lists["events"], f"recall@{k}": served["recall"], f"ndcg@{k}": served["ndcg"]}
+        return by_split
 
     @property
     def validations(self) -> list[Json]:
@@ -185,7 +192,8 @@ class Model:
 
         The result is a Series for pandas and Polars, and otherwise an Arrow array. A model with several tasks or classes
         gives a table, with a column for each, and so does `keep`, which names columns of the data to copy.
-        Options are flags that say how to read files, such as delimiter=";".
+        Options are flags that say how to read files, such as delimiter=";". The model of an event log needs only the log's columns
+        of the user and the item.
         """
         if keep is None and not options and (scores := self._predict_few(data)) is not None:
             return scores
@@ -235,10 +243,10 @@ class Model:
         Options are flags, such as filter={"genre": ["Drama", "Comedy"]}, seen="exclude", limit={"brand": 2} or similar=True. A boost
         is as in a request, such as boost=[{"filter": {"brand": "acme"}, "by": 2}].
 
-        The model of an event log needs no catalog, and adds the column known_user. For it, a list has ids of users, and not paths.
+        The model of an event log needs no catalog, and adds the column known_user. It also takes any sequence of ids, such as
+        a list, an array or a Series.
         """
-        if (events := self.spec["data"].get("events")) and isinstance(users, list | tuple):
-            users = pa.table({events["item" if options.get("similar") else "user"]: pa.array(map(str, users), pa.string())})
+        records = self._records_or_ids(users, "item" if options.get("similar") else "user")
         with self._exchange() as (given, _):
             items = _data.files(catalog, given)
             if given.exists():  # the vectors of a file are computed only once, so equal tables must be one file
@@ -249,17 +257,28 @@ class Model:
                 items = [str(folder.path / name)]
         options["exclude"] = [quoted(item) for item in ([exclude] if isinstance(exclude, str) else exclude)]
         options["boost"] = [json.dumps(boost, default=plain) for boost in options.get("boost", [])]
-        kept, asked = _kept(records := _records(users), keep)
+        kept, asked = _kept(records, keep)
         table = self._ask("recommend", records, others={"rank": rank}, catalog=items, top=k, keep=asked, output="json", **options)
         return _data.like(users, _beside({name: column.take(table["row"]) for name, column in kept.items()}, table))
+
+    def _records_or_ids(self, data: Data, role: str | None) -> Data:
+        """Convert data as _records does. For the model of an event log, a sequence has the ids of its users or items."""
+        events = self.spec["data"].get("events")
+        if not events or role not in ("user", "item") or not _data.is_sequence(data):
+            return _records(data)
+        values = _data.plain_values(data)
+        if values and all(isinstance(value, Mapping | os.PathLike) for value in values):
+            return _records(values)
+        return pa.table({events[role]: _data.ids(values)})
 
     def embeddings(self, data: Data, field: str | None = None, *, tower: str | None = None, **options: Any) -> Data:
         """Return the embeddings of the values that a field has in the data, like `fathom embed`.
 
         The result has a column with the values as text, and the column vector. Values that the model does not know are left out.
-        With tower="user" or "item", it has the vector of each record instead.
+        With tower="user" or "item", it has the vector of each record instead. The model of an event log then needs only the ids.
         """
-        return _data.like(data, self._ask("embed", _records(data), field=field, tower=tower, output="arrow", **options))
+        records = self._records_or_ids(data, tower)
+        return _data.like(data, self._ask("embed", records, field=field, tower=tower, output="arrow", **options))
 
     def feature_importance(self, data: Data = None, **options: Any) -> dict[str, float]:
         """Return how much worse the model's metric is when each feature is shuffled, the most important first.

@@ -37,11 +37,15 @@ def interface(spec: Json, dtypes: Mapping[str, str], outputs: Sequence[str]) -> 
     and the results are arrays, which pandas cannot align with the wrong rows.
     """
     names = dict.fromkeys(column_of(path, dtypes) for path, fields in inputs(spec).items() if "scoring_value" not in fields[0])
+    events = spec["data"].get("events")
+    if events:  # the ids stand for all other columns, so none is required
+        names = dict.fromkeys([events["user"], events["item"], *names])
     types = {name: kind for name in names for pattern, kind in TYPES.items() if re.fullmatch(pattern, dtypes.get(name, ""))}
     typed = len(types) == len(names)
     # Without dtypes, device.os may be a column or a member of a struct.
     unsure = {part for name in names if "." in name and name not in dtypes for part in (name, name.split(".")[0])}
-    columns = [ColSpec(types[name] if typed else AnyType(), name, name not in unsure) for name in names | dict.fromkeys(sorted(unsure))]
+    optional = set(names) | unsure if events else unsure
+    columns = [ColSpec(types[name] if typed else AnyType(), name, name not in optional) for name in names | dict.fromkeys(sorted(unsure))]
     signature = ModelSignature(Schema([*columns]), Schema([ColSpec("float", name) for name in outputs]))
     return {"signature": signature, "model_config": {"arrays": not typed}}
 
