@@ -177,6 +177,14 @@ func (c *chooser) fitSingles() (singles []candidate) {
 // make any hour or weekday seem to matter.
 func (c *chooser) doubts(f field) bool { return c.s.clock != nil && f.Part != "" && !f.given }
 
+// isCycleOfFollower reports whether a part of a time is the weekday or the hour of a follower's clock, which it keeps if the label
+// depends on it. In a few weeks of records, the bins of the time stand in for both. But a follower guesses only once, and would
+// predict every Saturday with Friday's rate.
+func (d *Draft) isCycleOfFollower(of *column, part string) bool {
+	cycle := part == "weekday" || part == "hour"
+	return d.follows && of.name == d.clock && cycle
+}
+
 // settleTimeParts keeps those doubted fields that add to all others, and returns them as fitSingles does.
 func (c *chooser) settleTimeParts() (singles []candidate) {
 	for i, f := range c.fields {
@@ -184,7 +192,7 @@ func (c *chooser) settleTimeParts() (singles []candidate) {
 			continue
 		}
 		one := c.s.categories(f)
-		if gain, penalty := c.model.gain(one); gain > c.gainMin || c.used() == 1 {
+		if gain, penalty := c.model.gain(one); gain > c.gainMin || c.used() == 1 || c.isCycleOfFollower(f.of, f.Part) {
 			c.model.keep(one, max(penalty, 2))
 			singles = append(singles, candidate{coded: one, of: []int{i}, gain: gain, rated: c.rated(one)})
 		} else {

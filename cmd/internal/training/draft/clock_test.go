@@ -4,7 +4,11 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/job"
 )
 
 func TestTheClockIsFoundByItsValues(t *testing.T) {
@@ -61,4 +65,37 @@ func TestOnlyAFollowerExpectsItsCrossesToDrift(t *testing.T) {
 	}
 	expect(t, jobFor(t, tables(), Options{Follows: true}), `cross: \[topic, site, time\], bins: 6`, `fold_span: 86400`, `!unused`)
 	expect(t, jobFor(t, tables(), Options{}), `!_recent`, `!fold_span`)
+}
+
+// The bins of the time explain the quiet weekends of 18 days, and the nights of one day, but not those that are to come.
+func TestAFollowerKeepsTheCyclesThatItsLabelDependsOn(t *testing.T) {
+	t.Parallel()
+	for part, c := range map[string]struct {
+		days  int
+		quiet func(time.Time) bool
+	}{
+		"weekday": {18, func(at time.Time) bool { return at.Weekday() == time.Saturday || at.Weekday() == time.Sunday }},
+		"hour":    {1, func(at time.Time) bool { return at.Hour() < 6 }},
+	} {
+		const records = 27_000
+		r := rand.New(rand.NewPCG(1, 2))
+		log := table([]string{"click", "time", "site"}, records, func(i int) []string {
+			at := time.Date(2026, 3, 2, 0, 0, i*c.days*daySeconds/records, 0, time.UTC)
+			site := r.IntN(4)
+			rate := 0.3 + 0.05*float64(site)
+			if c.quiet(at) {
+				rate *= 0.8
+			}
+			return []string{flag(r.Float64() < rate), at.Format(time.DateTime), fmt.Sprint("s", site)}
+		})
+		for _, follows := range []bool{false, true} {
+			d, err := New(log, Options{Data: job.Data{Format: job.FormatCSV}, Follows: follows})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := slices.ContainsFunc(d.fields, func(f field) bool { return f.Part == part && !f.left }); got != follows {
+				t.Errorf("follows %t: the job has the %s: %t", follows, part, got)
+			}
+		}
+	}
 }

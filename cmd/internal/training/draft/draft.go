@@ -55,6 +55,8 @@ type Draft struct {
 	actions map[string]int64 // how many events each of its actions has
 	// outcome is the label of an event log, or nil.
 	outcome *outcome
+	// follows is Options.Follows.
+	follows bool
 	// listwise says that the loss gets such a term.
 	listwise bool
 	// minCount is that of the embeddings, or 0 for the default.
@@ -90,7 +92,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 		return o.Types[column] != "" || column == o.Label || slices.Contains(o.MoreLabels, column)
 	})
 	columns := columnsOf(t, o.Data.Format)
-	d := &Draft{data: o.Data, taken: map[string]bool{}}
+	d := &Draft{data: o.Data, taken: map[string]bool{}, follows: o.Follows}
 	findDecimal(columns, &d.data)
 	if err := checkRoles(columns, o); err != nil {
 		return nil, err
