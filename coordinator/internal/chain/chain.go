@@ -163,6 +163,14 @@ func (c Chain) Inherits() bool {
 // Active is the link whose job is under way; nil: none is.
 func (c Chain) Active() *Link { return c.last(Training) }
 
+// Open is the number of the first link whose outcome is still to come.
+func (c Chain) Open() uint64 {
+	if active := c.Active(); active != nil {
+		return active.Number
+	}
+	return c.next()
+}
+
 func (c Chain) last(state string) *Link {
 	for i := range slices.Backward(c) {
 		if c[i].State == state {

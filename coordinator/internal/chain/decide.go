@@ -18,6 +18,8 @@ type Table struct {
 	Delay, Calm time.Duration
 	// Edited is the number of the last link that was made before the job was last changed.
 	Edited uint64
+	// Untold is the number of the first link whose outcome nobody has been told yet, or 0. Later models do not end its alarm.
+	Untold uint64
 }
 
 // Action is what a follower does about a period.
@@ -84,6 +86,7 @@ func (c Chain) Decide(t Table) *Plan {
 	for _, period := range periods {
 		p.decidePeriod(period, places)
 	}
+	p.finishShortDays()
 	p.retakeWhatLasts()
 	p.holdWhatIsOverdue()
 	return p
@@ -166,10 +169,19 @@ func (p *Plan) decideFile(f *File, k place, stale bool) Decision {
 		return decide(Review, "the files that it repeats are gone")
 	case standing == Failed && p.due(k.link):
 		return decide(Retry, "its job has failed through no fault of its own")
-	case standing.In(HeldBack, Failed):
+	case standing.In(HeldBack, Failed) && p.alarms(*f, k):
 		return decide(Hold, why())
 	}
 	return decide(Nothing, why())
+}
+
+// alarms reports whether a file that is held back or has failed still asks for a person. Nothing tells a true storm from damage, and
+// an alarm without end would hide the next one. So it ends once some later models are there. A file that replaces learned records
+// may be an erasure, which those models lack.
+func (p *Plan) alarms(f File, k place) bool {
+	recent := p.chain.settled(job.LastingPeriods) < k.link.Number
+	untold := p.Untold > 0 && k.link.Number >= p.Untold
+	return recent || untold || f.Replaces > 0 || k.file.Replaces > 0
 }
 
 // decideChanged is decideFile for a file that no link has in this version.
@@ -184,6 +196,20 @@ func (p *Plan) decideChanged(f File, k place, reviewable, stale bool) Decision {
 		d.Standing, d.Action, d.Reason = Learned, Nothing, "an earlier version of it is learned"
 	}
 	return d
+}
+
+// finishShortDays takes an unfinished period for an unusual one once a later day has come. Every day of a shop or an office is short.
+func (p *Plan) finishShortDays() {
+	for i, d := range p.Decisions {
+		if d.Standing != Unfinished {
+			continue
+		}
+		span := spanOf(d.Files)
+		later := func(f File) bool { return f.Oldest > span.Oldest && !f.SameDay(span) }
+		if slices.ContainsFunc(p.Settled, later) {
+			p.Decisions[i].Standing = Unusual
+		}
+	}
 }
 
 // after returns the decisions with some standings about the periods after a time. Without times, those are the ones after the newest model.
@@ -228,20 +254,24 @@ func (p *Plan) retakeWhatLasts() {
 	}
 }
 
-// holdWhatIsOverdue is the net below all rules: it asks for a person if the newest sound period gives no model. One that waits
-// for more records may do so for as many periods as a lasting change takes, and as its labels need.
+// holdWhatIsOverdue is the net below all rules: it asks for a person if the newest finished period is sound, and gives no model. One
+// that waits for more records may do so for as many periods as a lasting change takes, and as its labels need.
 func (p *Plan) holdWhatIsOverdue() {
 	lacking := p.after(p.known.newest, Unusual, Unfinished, Early)
 	if len(lacking) == 0 {
 		return
 	}
 	newest := lacking[len(lacking)-1]
+	finished := newest
+	if newest.Standing == Unfinished && len(lacking) > 1 {
+		finished = lacking[len(lacking)-2]
+	}
 	patience := job.LastingPeriods + int(p.Delay.Seconds()/daySeconds)
 	switch {
-	case newest.Action == Update:
-	case newest.Standing == Unusual:
-		newest.Action = Hold
-		newest.Reason += "; if that is true, nothing has to be done"
+	case newest.Action == Update, finished.Action == Update:
+	case finished.Standing == Unusual:
+		finished.Action = Hold
+		finished.Reason += "; if that is true, nothing has to be done"
 	case p.Periods && len(lacking) > patience:
 		newest.Action = Hold
 		newest.Reason += "; and the periods before it are in no model either"

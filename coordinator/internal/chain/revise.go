@@ -218,6 +218,9 @@ func (d Difference) broken(found []Finding) (held []File) {
 		for _, f := range d.Periods[p] {
 			if added, ok := d.added[bare(f.Name)]; ok && finding.Why != "" && !added.Released {
 				added.HeldBack = finding.Why
+				if !d.Backfill { // also if only a digest stands for the learned file
+					added.Replaces = max(1, added.Replaces)
+				}
 				held = append(held, added)
 			}
 		}

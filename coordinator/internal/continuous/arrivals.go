@@ -87,6 +87,9 @@ func (f *follower) plan() *chain.Plan {
 	if f.decided.Plan == nil || f.decided.version != f.version {
 		t := chain.Table{Settled: f.arrivals.settled, Present: f.arrivals.all, Periods: f.arrivals.dated != nil,
 			Delay: f.delay(), Calm: time.Since(f.intake.lastFailure), Edited: f.record.Edited}
+		if f.run.once {
+			t.Untold = f.run.firstLink
+		}
 		f.decided = decided{f.chain.Decide(t), f.version}
 	}
 	return f.decided.Plan

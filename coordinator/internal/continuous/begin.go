@@ -70,8 +70,9 @@ func (m *Manager) beginFollowing(ctx context.Context, r *proto.FollowJob) error 
 		if old != nil && old.job.Spec.Cluster.Shards == f.job.Spec.Cluster.Shards {
 			f.record.Shards = old.record.Shards // the file says nothing new about them
 		}
+		f.run.firstLink = f.chain.Open()
 		if old != nil {
-			f.chain, f.record.Edited = old.chain, old.record.Edited
+			f.chain, f.record.Edited, f.run = old.chain, old.record.Edited, old.run
 			if n := len(f.chain); n > 0 && !bytes.Equal(old.job.JSON(), f.job.JSON()) {
 				f.record.Edited = f.chain[n-1].Number
 			}

@@ -29,6 +29,14 @@ type catchingUp struct {
 	version int
 }
 
+// followerRun is the time since this coordinator has loaded or begun the follower. A run that ends once it has caught up tells people
+// only then what it has held back, however many models it has published since.
+type followerRun struct {
+	once bool
+	// firstLink is the number of the first link that ends in this run.
+	firstLink uint64
+}
+
 // tendAndNoteIdle is tendFollower, and notes whether the follower has caught up.
 func (m *Manager) tendAndNoteIdle(ctx context.Context, f *follower) error {
 	m.mu.Lock()
@@ -138,6 +146,8 @@ func (m *Manager) beginCatchingUp(ctx context.Context, begin *proto.FollowJob) e
 			return nil, ErrNoFollower
 		}
 		f.catchingUp = catchingUp{}
+		f.run.once = true
+		f.decided = decided{}
 		f.intake.lastFailure = time.Time{} // the cluster will not run for as long as a file waits after an interrupted job
 		link := f.chain.Active()
 		if old == nil || link == nil || link.Orphan() || old.job.Digest() == f.job.Digest() {

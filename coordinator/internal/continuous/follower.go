@@ -87,6 +87,7 @@ type follower struct {
 	intake     intake
 	oldModels  oldModels
 	catchingUp catchingUp
+	run        followerRun
 
 	// Only Run uses the rest. These are the numbers of the heads for which the steps of maintenance were last done.
 	merged, spared, folded uint64
@@ -143,6 +144,7 @@ func (m *Manager) loadFollower(ctx context.Context, s store.Store) (*follower, e
 		links = append(links, link)
 	}
 	f.chain = f.chain.Apply(links)
+	f.run.firstLink = f.chain.Open()
 	if f.aside != nil {
 		m.Log.Error("no files are followed: this coordinator cannot continue with it", "error", f.aside)
 	}

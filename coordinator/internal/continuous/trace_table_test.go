@@ -245,7 +245,11 @@ func (w *tracedWorld) checkNight(today int, before *proto.Follower) {
 	if slices.ContainsFunc(sound, func(f FollowedFile) bool { return w.daysOf(f.Name)[0] == today }) && told.GetNewest() == before.GetNewest() {
 		w.t.Fatalf("night %d: a sound day gives no model", today)
 	}
-	if stuck := told.GetCaughtUp().GetStuck(); (len(stuck) > 0) != (len(sound) < len(w.files)) {
+	brokenToday := w.verdicts[today] != "" && slices.ContainsFunc(w.files, func(f FollowedFile) bool { return w.daysOf(f.Name)[0] == today })
+	stuck := told.GetCaughtUp().GetStuck()
+	silent := brokenToday && len(stuck) == 0
+	needless := len(sound) == len(w.files) && len(stuck) > 0
+	if silent || needless {
 		w.t.Fatalf("night %d: %d of %d files are sound, and stuck are %q", today, len(sound), len(w.files), stuck)
 	}
 	updated := map[int]string{}

@@ -132,7 +132,7 @@ func (e Event) what() string {
 	case Aside:
 		switch {
 		case e.Standing == unfinished:
-			return fmt.Sprintf("%s has only a part of its day, and waits for the rest, because %s", e.files(), text.Line(e.Why))
+			return fmt.Sprintf("%s is unusual, but its day may be unfinished, so it waits for more records: %s", e.files(), text.Line(e.Why))
 		case e.Standing == unusual:
 			return fmt.Sprintf("%s is unusual and gives no update, because %s\n  to train on it now: %s", e.files(), text.Line(e.Why), RetryCommand(e.workdir, e.File))
 		case e.HeldBack:
