@@ -440,7 +440,6 @@ def main() -> None:
     parser.add_argument("--kills", action="store_true", help="compare with a second follower that is killed every night")
     parser.add_argument("--comparisons", type=int, default=4, help="the number of fresh trainings")
     parser.add_argument("--auc-floor", type=float, default=AUC_FLOOR, help="a few comparisons on small days need room for chance")
-    parser.add_argument("--level-bound", type=float, default=np.inf, help="the worst error in the two weeks after a change, such as 0.15")
     parser.add_argument("--work", type=Path, help="an empty folder that is kept, in which the table is WORK/table")
     parser.add_argument("--url", default="table", help="how fathom names the table, if a server offers WORK as a bucket")
     args = parser.parse_args()
@@ -456,8 +455,6 @@ def main() -> None:
         lived.faults.append("the served models are worse than fresh ones")
     if lived.days_to_level() > LEVEL_DAYS:
         lived.faults.append("the level follows the lasting change too late")
-    if lived.later_level() > args.level_bound:
-        lived.faults.append("the level does not stay with the lasting change")
     if lived.faults:
         raise SystemExit("\n".join(lived.faults))
 

@@ -82,6 +82,10 @@ def _hotel(places: Places) -> pd.DataFrame:
     return others.rename(columns={"is_canceled": "label"}).assign(time=pd.to_datetime(date, format="%Y%B%d"))
 
 
+def _flights(places: Places) -> pd.DataFrame:
+    return pd.read_parquet(places.find("new-york-flights/flights.parquet")).drop(columns="dt")
+
+
 VIDEOS = ("user", "item", "author", "category", "tab")
 LOGS = {
     log.name: log
@@ -94,6 +98,7 @@ LOGS = {
         Log("kuairand-hourly", _kuairand, "2022-05-03", "2022-05-05 23:00", "2022-05-06 23:00", hourly=True, ids=VIDEOS),
         Log("ratings", _ratings, "2013-10-01", "2014-01-31", "2014-02-28"),
         Log("hotel", _hotel, "2016-03-01", "2016-04-30", "2016-05-28", ids=("agent", "company")),
+        Log("flights", _flights, "2013-01-01", "2013-01-20", "2013-03-17"),
     )
 }
 
