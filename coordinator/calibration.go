@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -17,32 +18,19 @@ import (
 // awaitsLevel reports whether stageFittingLevel is still to be done.
 func (r *run) awaitsLevel() bool {
 	stage := r.position.status.GetFinalStage()
-	calibrated := r.job.Spec.Calibration.Method == job.CalibrationPlatt && r.rows(splitValid) > 0
-	return stage != nil && stage.GetLevel() == nil && calibrated && r.levelSplit() != ""
+	return stage != nil && stage.GetLevel() == nil && r.job.Spec.Calibration.Method == job.CalibrationPlatt && r.levelSplit() != ""
 }
 
 // levelSplit names the records on which the level is fitted after the final stage, and is empty if the job needs no such fit.
 func (r *run) levelSplit() string {
-	switch d := &r.measured.Spec.Data; {
-	case len(d.FixedColumns()) > 0: // the final stage cannot train through the calibration
+	fixed := len(r.measured.Spec.Data.FixedColumns()) > 0
+	switch {
+	case fixed && r.rows(splitValid) > 0: // the final stage cannot train through the calibration
 		return splitValid
-	case r.position.smoothing != nil:
-		return job.SplitLearned
-	case r.measured.Spec.From != nil && d.Holdout.Random() && d.Holdout.Validates() && len(d.Tasks) == 0 && r.rarerLabels() >= levelLabels:
-		// The calibration and the final stage have seen only a sample of the day, whose chance would set the level.
+	case !fixed && setsLevelAtEnd(r.measured):
 		return job.SplitLearned
 	}
 	return ""
-}
-
-// rarerLabels counts the training records with the rarer of two labels.
-func (r *run) rarerLabels() float64 {
-	for _, s := range r.position.status.GetSplits() {
-		if s.GetSplit() == splitTrain {
-			return min(s.GetPositives(), 1-s.GetPositives()) * float64(s.GetRows())
-		}
-	}
-	return 0
 }
 
 // calibrates reports whether the validations of the stage under way fit a calibration.
@@ -58,15 +46,19 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 	}
 	j := r.job
 	rate := r.sampledRate()
-	s := r.position.smoothing
-	if levels && s != nil {
+	if levels && r.measured.Spec.From != nil {
+		s := cmp.Or(r.position.smoothing, &smoothing{})
 		return func(blocks *eval.Collector, result eval.Result) *proto.Calibration {
 			return s.fit(j, blocks, result, rate)
 		}
 	}
+	// The bias of an update has followed all its records, and a few held-out ones know less than that.
+	tiny := j.Spec.From != nil && r.rows(splitValid) < levelLabels
 	return func(blocks *eval.Collector, result eval.Result) *proto.Calibration {
 		if levels {
 			blocks.KeepSlope()
+		} else if tiny || setsLevelAtEnd(j) {
+			blocks.KeepMean()
 		}
 		if j.Spec.Defaults >= 2 && j.Spec.From != nil && !j.Spec.From.NewLayers {
 			blocks.TrustSlope()
@@ -74,11 +66,7 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 		if head := j.Head(); !head.Plain {
 			return calibrationOf(head.Calibrated(blocks, result))
 		}
-		mean := rate
-		if s != nil { // its level is set at the end, where a small day would keep the chance of this sample
-			mean = result.MeanScore
-		}
-		slope, offset, ok := blocks.PlattAtRate(float64(j.Spec.Calibration.Slope), mean)
+		slope, offset, ok := blocks.PlattAtRate(float64(j.Spec.Calibration.Slope), rate)
 		if !ok && !levels {
 			return nil
 		}

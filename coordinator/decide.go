@@ -149,7 +149,7 @@ func (l *leader) close(r *run, now time.Time, score *proto.Score, keep func(p *p
 		then = stageRevalidating
 	case current != stageTesting && r.rows(splitTest) > 0:
 		then = stageTesting
-	case len(r.job.FinalSplits()) > 0:
+	case r.hasFinalStage():
 		return l.beginFinalStage(r, now, step, keep)
 	}
 	switch {
@@ -169,7 +169,7 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 	location := ""
 	if r.isItsOrigin() {
 		location = r.position.origin.Location
-	} else if r.job.Spec.Checkpoint.AtEnd || r.position.inFinalStage() { // it leads to the measured model
+	} else if r.job.Spec.Checkpoint.AtEnd || len(r.job.FinalSplits()) > 0 || r.position.inFinalStage() { // it leads to the measured model
 		info, ok := r.checkpoints.at(r.position.lastStep)
 		if location = info.GetLocation(); !ok {
 			return nil

@@ -27,6 +27,12 @@ func (p *position) finalRecords(j *job.Job) (records int64, positives float64) {
 	return records, positives / float64(max(records, 1))
 }
 
+// hasFinalStage reports whether the job asks for the stage, and has records for it. The holdout of a small update may have drawn none.
+func (r *run) hasFinalStage() bool {
+	records, _ := r.position.finalRecords(r.job)
+	return len(r.job.FinalSplits()) > 0 && records > 0
+}
+
 // finalJob returns the job by which the stage trains, given that of the measured model.
 func (p *position) finalJob(measured *job.Job) *job.Job {
 	records, positives := p.finalRecords(measured)
@@ -104,7 +110,7 @@ func (r *run) staged(w *write) *write {
 	}})
 }
 
-// seenSplits names the held-out splits with records that the final stage of an earlier model has trained on.
+// seenSplits names the held-out splits with records that the final stage of an earlier model has trained on, and the empty ones.
 func seenSplits(data *proto.DataReport) (names []string) {
 	for _, s := range data.GetSplits() {
 		if s.GetSeen() {

@@ -10,21 +10,24 @@ import (
 	"github.com/fathom-train/fathom/proto"
 )
 
+// The level is the mean prediction, which the offset of the calibration sets. An update that holds out a random sample of its records
+// leaves it alone in its validations, because the chance of that sample would decide it. It sets the level once, after the final
+// stage, by smoothing.wanted.
+//
 // Much of what a model misses on one day is that day's chance, such as its weather. So a follower's update first scores its
-// records with the model that it continues, and at its end sets its level between those predictions and the labels. Over many
-// updates that is exponential smoothing of the errors, which needs no earlier records.
+// records with the model that it continues, and keeps a part of that error. Over many updates that is exponential smoothing of the
+// errors, which needs no earlier records. Any other update keeps nothing.
 
 const (
 	// dayKeeps is the share of the earlier level's error that each day of an update leaves. It must not be large: the level is set on
 	// learned records, which score a little higher than the next day's, and whatever is kept of that error adds up from night to night.
 	dayKeeps = 1.0 / 3
 	// levelLabels is the number of records with the rarer label at which a day's rate is about as uncertain as its level. Such a
-	// day moves the offset half of the way. An update that is not smoothed sets the level exactly from there on, and else keeps that
-	// of its output bias.
+	// day moves the offset half of the way.
 	levelLabels = 40
 )
 
-// smoothing is part of the position of an update that smooths its level. It is replaced as a whole.
+// smoothing is part of the position of an update that smooths its level. It is replaced as a whole. The zero value keeps nothing.
 type smoothing struct {
 	// Days is how long its records span.
 	Days float64 `json:"days"`
@@ -32,11 +35,16 @@ type smoothing struct {
 	Kept []float64 `json:"kept,omitempty"`
 }
 
+// setsLevelAtEnd reports whether a job is an update that sets its level after the final stage, and not by its validations.
+func setsLevelAtEnd(j *job.Job) bool {
+	h := j.Spec.Data.Holdout
+	return j.Spec.From != nil && j.Spec.Calibration.Method == job.CalibrationPlatt && len(j.FinalSplits()) > 0 && h.Random() && h.Validates()
+}
+
 // smoothingOf returns nil unless a follower's job is an update with times that fits its level on its training records.
 func smoothingOf(j *job.Job, data *proto.DataReport) *smoothing {
 	d := &j.Spec.Data
-	fits := j.Spec.Calibration.Method == job.CalibrationPlatt && len(j.FinalSplits()) > 0 && d.Holdout.Random() && d.Holdout.Validates()
-	if !fits || j.Spec.Defaults < 2 || j.Spec.From == nil || j.Spec.From.NewLayers || data.GetNewestUnix() == 0 || len(d.FixedColumns()) > 0 || d.Retrieval() != nil {
+	if !setsLevelAtEnd(j) || j.Spec.Defaults < 2 || j.Spec.From.NewLayers || data.GetNewestUnix() == 0 || len(d.FixedColumns()) > 0 || d.Retrieval() != nil {
 		return nil
 	}
 	// An hour counts as a day, because the next one resembles it as much.
@@ -69,11 +77,15 @@ func (s smoothing) wanted(output int, learned eval.Result) float64 {
 	if learned.Type == "" || learned.Type == model.Binary {
 		labels = float64(labels * min(learned.MeanLabel, 1-learned.MeanLabel))
 	}
-	off := learned.MeanLabel + s.Kept[output] - learned.MeanScore
+	kept := 0.0
+	if s.Kept != nil {
+		kept = s.Kept[output]
+	}
+	off := learned.MeanLabel + kept - learned.MeanScore
 	return learned.MeanScore + off*labels/(labels+levelLabels)
 }
 
-// fit returns the calibration with which the learned records get the smoothed level. rate is that of sampledRate.
+// fit returns the calibration with which the learned records get the wanted level. rate is that of sampledRate.
 func (s smoothing) fit(j *job.Job, blocks *eval.Collector, learned eval.Result, rate float64) *proto.Calibration {
 	blocks.KeepSlope()
 	head := j.Head()
@@ -88,6 +100,7 @@ func (s smoothing) fit(j *job.Job, blocks *eval.Collector, learned eval.Result, 
 	}
 	var means []float64
 	for k, r := range learned.Parts {
+		r.Samples = head.TellingSamples(k, r.Samples)
 		means = append(means, s.wanted(k, r))
 	}
 	return calibrationOf(head.Levelled(blocks, learned, means))

@@ -59,3 +59,12 @@ func TestTheErrorOfLearnedRecordsDoesNotAddUp(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUpdateWithoutSmoothingMovesTheLevelByItsLabels(t *testing.T) {
+	for samples, want := range map[uint64]float64{20: 0.1952, 400: 0.15, 1e6: 0.1} {
+		got := smoothing{}.wanted(0, eval.Result{Samples: samples, MeanScore: 0.2, MeanLabel: 0.1})
+		if !(math.Abs(got-want) < 0.001) {
+			t.Errorf("after %d records the level is %.4f, want %v", samples, got, want)
+		}
+	}
+}

@@ -118,7 +118,25 @@ func (s *assignment) describeMarks(ctx context.Context, r *proto.DataReport, j *
 				"the earlier model has trained on about %.0f%% of the records of the %s split, so its scores are too good: hold out newer records", 100*share, info.Split)})
 		}
 	}
+	describeUndrawn(r, j.Spec.Data.Holdout)
 	slices.Sort(r.Marks)
 	r.Marks = slices.Compact(r.Marks)
 	return nil
+}
+
+// describeUndrawn adds to a report the splits for which a random holdout has drawn no record. Like the seen ones, they are not scored.
+func describeUndrawn(r *proto.DataReport, h *job.Holdout) {
+	if !h.Random() {
+		return
+	}
+	add := func(split string, wanted bool) {
+		if !wanted || slices.ContainsFunc(r.Splits, func(s *proto.SplitInfo) bool { return s.GetSplit() == split }) {
+			return
+		}
+		r.Splits = append(r.Splits, &proto.SplitInfo{Split: split, Positives: -1, Seen: true})
+		r.Notices = append(r.Notices, &proto.Notice{Split: split, Text: fmt.Sprintf(
+			"the holdout has drawn none of these few records for the %s split, so this job trains without it", split)})
+	}
+	add("valid", h.Validates())
+	add("test", h.Tests())
 }

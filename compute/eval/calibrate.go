@@ -45,6 +45,17 @@ func (c *Collector) KeepSlope() {
 	}
 }
 
+// KeepMean lets Platt fit only the slope, with the offset that leaves the mean score as it is.
+func (c *Collector) KeepMean() {
+	c.keepsMean = true
+	for _, part := range c.parts {
+		part.KeepMean()
+	}
+}
+
+// KeepsMean reports whether KeepMean was called. c may be nil.
+func (c *Collector) KeepsMean() bool { return c != nil && c.keepsMean }
+
 // slopeDrift is the standard deviation of the slope that a calibrated model needs after an update.
 const slopeDrift = 0.1
 
@@ -64,6 +75,15 @@ func (c *Collector) shrinkSlope(change, variance float64) float64 {
 		return likely
 	}
 	return shrunk
+}
+
+// SlopePenalty returns how unlikely a change of the slope by some factor is, as a negative log-likelihood. It is 0 without TrustSlope.
+func (c *Collector) SlopePenalty(factor float64) float64 {
+	if !c.trustsSlope {
+		return 0
+	}
+	deviations := (factor - 1) / slopeDrift
+	return deviations * deviations / 2
 }
 
 // KeepsSlope reports whether KeepSlope was called.
@@ -91,20 +111,36 @@ func (c *Collector) PlattAtRate(was, rate float64) (slope, offset float64, ok bo
 		return 1, offsetFor(1, cmp.Or(float64(rate*samples), positives)), true
 	}
 	raw := sums(bins, 1, 0)
-	wanted := raw.predicted + Shrink(positives-raw.predicted, float64(c.unit*raw.variance))
-	if off := float64(rate*samples) - raw.predicted; rate > 0 && rate < 1 && off != 0 {
-		// Only the spread of the sample's scores is left to chance. That is seldom more than the model's own error, so
-		// the correction is weighed against it, and dropped only for a tiny sample.
-		spread := max(0, float64(raw.predicted*(1-raw.predicted/samples))-raw.variance)
-		wanted = raw.predicted + off/(1+c.unit*spread/(off*off))
-		if samples < tinySample {
-			wanted = raw.predicted + Shrink(off, float64(c.unit*spread))
-		}
+	wanted := raw.predicted
+	switch {
+	case c.keepsMean:
+	case rate > 0 && rate < 1:
+		wanted += c.towardRate(rate, samples, raw)
+	default:
+		wanted += Shrink(positives-raw.predicted, float64(c.unit*raw.variance))
 	}
 	if slope == 1 && wanted == raw.predicted {
 		return 1, 0, true
 	}
 	return slope, offsetFor(slope, wanted), true
+}
+
+// towardRate returns how many more positives a random sample of records with a known rate is to predict. Only the spread of the
+// sample's scores is left to chance. That is seldom more than the model's own error, so the correction is weighed against it, and
+// dropped only for a tiny sample.
+func (c *Collector) towardRate(rate, samples float64, raw fitSums) float64 {
+	off := float64(rate*samples) - raw.predicted
+	spread := max(0, float64(raw.predicted*(1-raw.predicted/samples))-raw.variance)
+	switch {
+	case off == 0:
+		return 0
+	case samples < tinySample:
+		// A few scores may lie close together by chance. Their variance is at most that of the labels, and is known only to
+		// within that over the root of their number.
+		least := float64(math.Sqrt(samples) * rate * (1 - rate))
+		return Shrink(off, float64(c.unit*max(spread, least)))
+	}
+	return off / (1 + c.unit*spread/(off*off))
 }
 
 // Shrink returns an estimate less the part that is likely noise. Nothing is left of one that would not lower the

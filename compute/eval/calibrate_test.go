@@ -121,3 +121,23 @@ func TestASmallHoldoutHardlyMovesAnInheritedSlope(t *testing.T) {
 		t.Errorf("a large holdout finds the slope %.2f, want 0.6", slope)
 	}
 }
+
+func TestAKeptMeanStaysWhileTheSlopeIsFitted(t *testing.T) {
+	c, _ := collect(planted(1, 20_000, 0.6, 1))
+	c.KeepMean()
+	slope, offset, _ := c.PlattAtRate(0, 0.9)
+	before, after := sums(c.bins, 1, 0).predicted, sums(c.bins, slope, offset).predicted
+	if math.Abs(slope-0.6) > 0.04 || math.Abs(after/before-1) > 1e-4 {
+		t.Errorf("the slope %.2f predicts %.0f positives instead of %.0f", slope, after, before)
+	}
+}
+
+func TestAFewEqualScoresDoNotPassForTheMean(t *testing.T) {
+	a := &Accumulator{}
+	a.Add([]float32{0.92, 0.92, 0.92}, []float32{1, 1, 0}, nil)
+	c, _ := collect([]*Accumulator{a})
+	c.TrustSlope()
+	if slope, offset, _ := c.PlattAtRate(0, 0.73); slope != 1 || offset != 0 {
+		t.Errorf("three records give the slope %.2f and the offset %.2f", slope, offset)
+	}
+}

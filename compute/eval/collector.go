@@ -39,6 +39,7 @@ type Collector struct {
 	unit             float64 // the weight of one effective sample
 
 	keepsSlope  bool
+	keepsMean   bool
 	trustsSlope bool
 }
 

@@ -18,6 +18,17 @@ func (h *Head) Levelled(c *eval.Collector, r eval.Result, means []float64) (task
 	return tasks
 }
 
+// TellingSamples returns how many of an output's records count toward its mean. A skewed amount has its sum in a few records, as a rare
+// label has, so they count by the square of the mean over the deviation. For a rare label, that would be the number of positives.
+func (h *Head) TellingSamples(output int, samples uint64) uint64 {
+	d, ok := h.tasks[h.Outputs[output].task].objective.(deviance)
+	if !ok || d.power == 0 {
+		return samples
+	}
+	ratio := min(1, float64(d.mean)/float64(d.deviation))
+	return uint64(float64(samples) * ratio * ratio)
+}
+
 // offsetTo returns 0 for a mean that no offset can reach.
 func (t *headTask) offsetTo(mean float64, c *eval.Collector, r eval.Result) (offset float64) {
 	switch o := t.objective.(type) {

@@ -125,15 +125,18 @@ func (softmax) finish(r *eval.Result) {
 	r.AUC, r.HasAUC, r.GAUC, r.GroupedSamples = aucs/max(classes, 1), true, 0, 0
 }
 
-// calibrate is temperature scaling. A slope must gain more than fitting one number to noise does (Akaike's criterion).
+// calibrate is temperature scaling. A slope must gain more than fitting one number to noise does (Akaike's criterion), and
+// enough to outweigh an inherited one.
 func (s softmax) calibrate(c *eval.Collector, r eval.Result) (slope, offset float64) {
 	if c.KeepsSlope() {
 		return 1, 0
 	}
-	slope, least := 1, r.Sums[0]-r.Weight/r.Effective
+	unit := r.Weight / r.Effective
+	slope, least := 1, r.Sums[0]-unit
 	for i, other := range slopes {
-		if total := s.slope * float64(other); r.Sums[i] < least && total >= eval.SlopeMin && total <= eval.SlopeMax {
-			slope, least = float64(other), r.Sums[i]
+		loss := r.Sums[i] + float64(unit*c.SlopePenalty(float64(other)))
+		if total := s.slope * float64(other); loss < least && total >= eval.SlopeMin && total <= eval.SlopeMax {
+			slope, least = float64(other), loss
 		}
 	}
 	return slope, 0

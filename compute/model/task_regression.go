@@ -150,7 +150,10 @@ func (d deviance) finish(r *eval.Result) {
 }
 
 // calibrate moves the mean prediction to the mean label, as far as sampling error does not explain their difference.
-func (d deviance) calibrate(_ *eval.Collector, r eval.Result) (slope, offset float64) {
+func (d deviance) calibrate(c *eval.Collector, r eval.Result) (slope, offset float64) {
+	if c.KeepsMean() {
+		return 1, 0
+	}
 	gap := r.MeanLabel - r.MeanScore
 	noise := r.Sums[sumNoise] / r.Weight / r.Weight
 	deviation := float64(d.deviation)

@@ -14,7 +14,8 @@ import (
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
-// An update calibrates on a random tenth of its day, and trains on that last. The level must still be that of the whole day.
+// An update calibrates on a random tenth of its day, and trains on that last. The level must still be that of the whole day,
+// to within less than the chance of its 160 clicks, which is 8 %. That of the tenth is 25 %.
 func TestAnUpdateHasTheLevelOfItsWholeDay(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
@@ -34,7 +35,7 @@ func TestAnUpdateHasTheLevelOfItsWholeDay(t *testing.T) {
 			predicted += p
 			clicks += float64(records[i]["clicked"].(int))
 		}
-		if math.Abs(predicted/clicks-1) > 0.025 {
+		if math.Abs(predicted/clicks-1) > 0.05 {
 			t.Errorf("day %d has %.0f clicks, and the update predicts %.1f", day, clicks, predicted)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/ps/export"
@@ -64,4 +65,41 @@ func TestAFollowerHoldsBackWhatFitsNoBudget(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.Logged("day3.csv", process.Limit)
+}
+
+// Users have tastes that the first day is too small to show. Updates hardly learn such interactions, so it is the retraining that
+// brings a nightly follower as far as a fresh model.
+func TestAFollowerCatchesUpWithAFreshModel(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	k := jobKind{label: func(r *impression) []float64 {
+		user, item := fmt.Sprint("u", r.IntN(400)), fmt.Sprint("i", r.IntN(60))
+		r.cells["user"], r.cells["item"] = user, item
+		delete(r.cells, "site")
+		r.logit = 0.6*effect(user) + 0.7*effect(item) + 0.9*effect("taste of "+user)*effect("kind of "+item)
+		return r.click()
+	}}
+	later, records, _ := k.days(t, 9, 1, 10_000)
+	auc := func(model string) float64 {
+		var scores eval.Accumulator
+		for i, p := range predict(t, model, later) {
+			scores.Add([]float32{float32(p)}, []float32{float32(records[i]["clicked"].(int))}, nil)
+		}
+		return eval.Merge([]*eval.Accumulator{&scores}).AUC
+	}
+	night := byNightlyRuns(t)
+	all := t.TempDir()
+	var followed string
+	for day, size := range []int{3000, 6000, 6000, 6000} {
+		file, _, _ := k.days(t, day+1, 1, size)
+		if err := os.Link(file, filepath.Join(all, filepath.Base(file))); err != nil {
+			t.Fatal(err)
+		}
+		followed = night(file)
+	}
+	follower, fresh := auc(followed), auc(byWarmStarts(t)(all))
+	t.Logf("the follower has an AUC of %.4f, and a fresh model %.4f", follower, fresh)
+	if !(follower > fresh-0.01) {
+		t.Error("want a difference below 0.01")
+	}
 }

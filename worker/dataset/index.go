@@ -112,6 +112,10 @@ func (s *Set) addSplit(name string, units []*unit) *Split {
 func (s *Set) checkSplit(name string, units []*unit, sources []source.Source) error {
 	read := slices.ContainsFunc(units, func(u *unit) bool { return u.Records > 0 })
 	p := s.addSplit(name, units)
+	if len(p.units) == 0 && s.mayLack(name) {
+		delete(s.splits, name)
+		return nil
+	}
 	if len(p.units) == 0 {
 		msg := fmt.Sprintf("data.%s has no rows in %d files", name, len(sources))
 		if s.schema.Scoring && s.schema.Held == nil {
@@ -138,6 +142,12 @@ func (s *Set) checkSplit(name string, units []*unit, sources []source.Source) er
 		return &InputError{Msg: fmt.Sprintf("no label of data.train is 1 by data.positive_label, %q (there are: %s)", s.schema.Positive.Text, strings.Join(s.found.Others, ", "))}
 	}
 	return nil
+}
+
+// mayLack reports whether a job trains without a split that is empty. An update may be so small that its holdout draws no record.
+func (s *Set) mayLack(split string) bool {
+	proven := !s.schema.Scoring && s.schema.Tolerance == schema.AnyFormat
+	return proven && s.schema.HeldOut(split) && s.schema.Held.Random()
 }
 
 // causeOfEmptySplit returns one of the causes of package job, or none. read says that the files have any records.

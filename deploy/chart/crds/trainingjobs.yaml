@@ -927,8 +927,8 @@ spec:
                     minimum: 0
                     type: integer
                   seen:
-                    description: The held-out splits that have such records, and are
-                      therefore not scored. fathom fills them in.
+                    description: The held-out splits that have such records or none
+                      at all, and are therefore not scored. fathom fills them in.
                     items:
                       type: string
                     type: array

@@ -283,7 +283,7 @@ var layers = map[string][]string{
 	// sim runs everything in one process, on simulated time, network and disks.
 	// drawn combines features at random; invariants checks what must hold for all such jobs.
 	"e2e/internal/drawn": {"e2e/internal/tier", "compute/embedding", "compute/model", "compute/optim", "coordinator/job"},
-	"e2e/invariants":     {"e2e/internal/tier", "worker/scoring", "compute/graph", "compute/graph/graphtest", "proto", "e2e/internal/drawn", "e2e/process", "compute/embedding", "coordinator/job"},
+	"e2e/invariants":     {"compute/eval", "e2e/internal/tier", "worker/scoring", "compute/graph", "compute/graph/graphtest", "proto", "e2e/internal/drawn", "e2e/process", "compute/embedding", "coordinator/job"},
 
 	"e2e/sim": {"e2e/internal/tier", "coordinator/publish", "ps", "worker", "coordinator"},
 }

@@ -57,6 +57,10 @@ func counted(ctx context.Context, model, root, scratch string, final bool) (full
 
 func (c *census) addSplit(ctx context.Context, d job.Data, split string) (err error) {
 	data, err := dataset.OpenScoring(ctx, d, split, quiet)
+	var caused interface{ JobCause() string }
+	if errors.As(err, &caused) && caused.JobCause() == job.CauseTooFew && slices.Contains(d.Seen, split) {
+		return nil // the holdout of a small update has drawn no record for it
+	}
 	if err != nil {
 		return err
 	}
