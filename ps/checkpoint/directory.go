@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/internal/durable"
 	"github.com/fathom-train/fathom/ps/internal/scratch"
 	"github.com/fathom-train/fathom/ps/newfile"
 )
@@ -76,45 +77,21 @@ func (d directory) create(ctx context.Context, name string, write func(io.Writer
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := stream.Sync(); err != nil {
+	if err := stream.Flush(); err != nil {
 		return err
 	}
-	if err := f.Close(); err != nil {
-		return err
-	}
-	if err := Intercept(path, true, func() error { return os.Rename(f.Name(), path) }); err != nil {
-		return err
-	}
-	visible()
-	return syncDir(filepath.Dir(path))
-}
-
-// makeDirs makes a directory durably, with those above it.
-func makeDirs(dir string) error {
-	if _, err := os.Stat(dir); err == nil {
-		return nil
-	}
-	above := filepath.Dir(dir)
-	if above != dir {
-		if err := makeDirs(above); err != nil {
+	return durable.Publish(f, path, func(rename func() error) error {
+		if err := Intercept(path, true, rename); err != nil {
 			return err
 		}
-	}
-	if err := os.Mkdir(dir, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("make directory of checkpoints: %w", err)
-	}
-	return syncDir(above)
+		visible()
+		return nil
+	})
 }
 
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("sync directory: %w", err)
-	}
-	defer f.Close()
-	// Network and FUSE volumes may have no way to sync a directory.
-	if err := f.Sync(); err != nil && !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
-		return fmt.Errorf("sync directory: %w", err)
+func makeDirs(dir string) error {
+	if err := durable.MakeDirs(dir); err != nil {
+		return fmt.Errorf("make directory of checkpoints: %w", err)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/internal/durable"
 )
 
 // A model store is a folder, on disk or in a bucket, that has one artifact per model and a
@@ -82,10 +83,10 @@ func link(dir, name string) error {
 	if symlink(name, temporary) != nil {
 		return errNoLinks
 	}
-	if err := os.Rename(temporary, filepath.Join(dir, NewestName)); err != nil {
-		return errors.Join(err, os.Remove(temporary))
+	if err := durable.Move(temporary, filepath.Join(dir, NewestName), nil); err != nil {
+		return errors.Join(err, os.RemoveAll(temporary))
 	}
-	return syncDir(dir)
+	return nil
 }
 
 // Newest returns the name in the pointer of a store; the error wraps fs.ErrNotExist when there is

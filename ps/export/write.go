@@ -10,12 +10,12 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"syscall"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/ps/fsm"
+	"github.com/fathom-train/fathom/ps/internal/durable"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
@@ -92,7 +92,7 @@ func inOneStep(dir string, fill func(temporary string) error) (err error) {
 		return err
 	}
 	dir = filepath.Clean(dir)
-	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+	if err := durable.MakeDirs(filepath.Dir(dir)); err != nil {
 		return err
 	}
 	// Beside its place, so that it can be moved there in one step.
@@ -108,16 +108,16 @@ func inOneStep(dir string, fill func(temporary string) error) (err error) {
 	if err := fill(temporary); err != nil {
 		return err
 	}
-	if err := syncDir(temporary); err != nil {
+	filled, err := os.Open(temporary)
+	if err != nil {
 		return err
 	}
-	if err := free(dir); err != nil {
-		return err
-	}
-	if err := os.Rename(temporary, dir); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(dir))
+	return durable.Publish(filled, dir, func(rename func() error) error {
+		if err := free(dir); err != nil {
+			return err
+		}
+		return rename()
+	})
 }
 
 // free refuses a place where something is.
@@ -129,17 +129,6 @@ func free(dir string) error {
 		return err
 	}
 	return nil
-}
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	if err = f.Sync(); errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
-		err = nil // network and FUSE volumes may have no way to sync a directory
-	}
-	return errors.Join(err, f.Close())
 }
 
 // writer writes the files of an artifact.

@@ -4,6 +4,8 @@ import (
 	"os"
 	"sync"
 	"unsafe"
+
+	"github.com/fathom-train/fathom/ps/internal/durable"
 )
 
 // streamPiece is what a Stream writes at once, streamBlock what its memory is aligned to: no less than any disk's block.
@@ -35,6 +37,14 @@ func NewStream(f *os.File) *Stream {
 
 // Sync ends the stream: it writes what is left and makes the file durable.
 func (s *Stream) Sync() error {
+	if err := s.Flush(); err != nil {
+		return err
+	}
+	return durable.Sync(s.file)
+}
+
+// Flush ends the stream like Sync, for a caller that syncs the file itself.
+func (s *Stream) Flush() error {
 	if err := <-s.done; err != nil {
 		return err
 	}
@@ -43,10 +53,8 @@ func (s *Stream) Sync() error {
 			return err
 		}
 	}
-	if _, err := s.file.Write(s.piece); err != nil {
-		return err
-	}
-	return s.file.Sync()
+	_, err := s.file.Write(s.piece)
+	return err
 }
 
 // Write implements io.Writer. An error may be that of earlier bytes.

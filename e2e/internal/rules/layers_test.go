@@ -67,9 +67,10 @@ var layers = map[string][]string{
 	"ps/table": {"shard", "compute/random", "compute/kernel", "compute/optim"},
 	"ps/fsm":   {"shard", "compute/random", "compute/kernel", "compute/exact", "compute/optim", "compute/embedding", "compute/supernet", "ps/wire", "ps/table"},
 	// checkpoint is where checkpoints lie and what their manifests say.
-	"ps/checkpoint": {"ps/internal/scratch", "proto", "proto/text", "shard", "compute/embedding", "ps/bucket", "ps/newfile"},
+	"ps/checkpoint": {"ps/internal/durable", "ps/internal/scratch", "proto", "proto/text", "shard", "compute/embedding", "ps/bucket", "ps/newfile"},
 	// newfile makes files that are renamed when they are whole.
-	"ps/newfile": {},
+	"ps/newfile":          {"ps/internal/durable"},
+	"ps/internal/durable": {},
 	// bucket opens object stores, for checkpoints and for data.
 	"ps/bucket": {"proto/text"},
 	// tracing tells OpenTelemetry of the parts of a step, for workers and servers.
@@ -79,7 +80,7 @@ var layers = map[string][]string{
 	"ps/internal/relay": {"proto", "ps/wire", "ps/fsm"},
 	"ps/client":         {"ps/internal/spare", "ps/internal/relay", "shard", "compute/exact", "proto", "ps/wire", "ps/frame", "ps/table", "ps/fsm"},
 	// export is the artifact: a trained model as files.
-	"ps/export": {"ps/internal/scratch", "ps/bucket", "compute/kernel", "compute/optim", "ps/internal/machine", "proto/text", "shard", "ps/bucket", "ps/newfile", "compute/embedding", "ps/table", "ps/fsm", "ps/checkpoint", "ps/client"},
+	"ps/export": {"ps/internal/durable", "ps/internal/scratch", "ps/bucket", "compute/kernel", "compute/optim", "ps/internal/machine", "proto/text", "shard", "ps/bucket", "ps/newfile", "compute/embedding", "ps/table", "ps/fsm", "ps/checkpoint", "ps/client"},
 	// machine knows the memory that a process may use.
 	"ps/internal/machine": {},
 	// job says which fields have pretrained vectors; the reader of their files is handed in.
@@ -188,7 +189,7 @@ var layers = map[string][]string{
 	// bench measures each of the lower layers by itself.
 	"cmd/internal/analysis/bench": {"worker/artifact", "proto/fault", "cmd/internal/inference/scheduling", "worker/scoring/engine", "proto/text/show", "cmd/internal/reporting/profile", "worker/artifact/untrained", "proto/version", "shard", "compute/random", "compute/kernel", "compute/gemm", "compute/optim", "compute/model",
 		"ps/wire", "ps/table", "ps/fsm", "ps/client", "proto", "coordinator/client", "coordinator/job", "worker/dataset", "worker/trainer"},
-	"cmd/internal/training/chaos": {"proto/text/show", "proto", "proto/identity", "coordinator/job", "deploy/plan"},
+	"cmd/internal/training/chaos": {"deploy/local", "proto/text/show", "proto", "proto/identity", "coordinator/job", "deploy/plan"},
 	// report is what is told of a job, progress how it is shown while the job goes on, predict what an
 	// exported model says of records; jobtest is a coordinator's words for their tests.
 	"coordinator/report/jobtest": {"proto"},
