@@ -87,7 +87,15 @@ func TestSiftedValuesGetTheirRowsAsSingleOnesDo(t *testing.T) {
 				tables[i] = table
 			}
 			r := rand.New(rand.NewPCG(3, 4))
-			for step := uint64(1); step <= 12; step++ {
+			for _, table := range tables {
+				table.UpdateKeeping(1, func(kept []shard.Key) []float32 {
+					return make([]float32, len(kept)*table.RowBefore())
+				}, schema.Common, []uint32{1}, []float32{1, 2, 3}, optim.At(1))
+				if !table.Has(schema.Common[0]) {
+					t.Error("the common key has to wait for its row like any other")
+				}
+			}
+			for step := uint64(2); step <= 13; step++ {
 				updateBothWays(t, tables[0], tables[1], r, step)
 			}
 			if rows := tables[1].Rows(); rows < 100 || rows > 7000 {

@@ -194,6 +194,13 @@ func TestModelIsTheSameForAnyNumberOfWorkersAndShards(t *testing.T) {
 	}
 }
 
+// The last batch of an epoch has two records for four lanes. A worker reuses its buffers, so an empty lane that left them as
+// they are would push what depends on the worker's other lanes.
+func TestEmptyLanesPushNothing(t *testing.T) {
+	t.Parallel()
+	sameModel(t, "spec.data.synthetic.train_rows=2562", "spec.model.batch_norm=false")
+}
+
 // Gradients in 16 bits are rounded alike, whoever adds the lanes, and train as good a model.
 func TestTransferInBF16IsTheSameForAnyCluster(t *testing.T) {
 	// The second matrix has an odd number of elements.
