@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"os"
+	"runtime/debug"
 
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
@@ -33,7 +34,11 @@ func checkRoom(m *export.Manifest) error {
 
 // GarbageBytes is how much garbage a server should gather before it collects. gRPC leaves 4 KiB of every request, and
 // those that come during a collection are late by milliseconds: they must be far fewer than one in a hundred.
-func GarbageBytes() int { return int(min(max(export.MemoryLimit()/32, 32<<20), 256<<20)) }
+// It stays far below GOMEMLIMIT, near which the collector would never rest.
+func GarbageBytes() int {
+	byMachine := int64(min(max(export.MemoryLimit()/32, 32<<20), 256<<20))
+	return int(min(byMachine, debug.SetMemoryLimit(-1)/8))
+}
 
 // resident is the memory of this process; 0 where the system does not tell.
 func resident() uint64 {

@@ -11,10 +11,12 @@ import (
 )
 
 const (
-	// A request waits up to longWait, so that a burst is answered in full. If one was refused within that time, the server is
-	// overloaded, and requests wait only for shortWait.
-	longWait  = time.Second
-	shortWait = 100 * time.Millisecond
+	// A request waits up to longWait, so that a burst is answered in full. If one was refused within that time, or if quitsMin
+	// clients have given up, the server is overloaded. Requests then wait for shortWait at most, and only shortQueue for each place.
+	longWait   = time.Second
+	quitsMin   = 4
+	shortWait  = 100 * time.Millisecond
+	shortQueue = 16
 	// inOrder is the wait up to which the oldest request always comes first.
 	inOrder = 20 * time.Millisecond
 	// queueMax bounds the waiting requests of a model.
@@ -41,6 +43,11 @@ type queue struct {
 	longest int
 	// pressed is when longest has last risen or a client has given up, and refused when a request has last waited in vain.
 	pressed, refused time.Time
+	// quits counts the clients that have given up since firstQuit.
+	quits     int
+	firstQuit time.Time
+	// overloadWait is how long a request may wait in this spell of overload.
+	overloadWait time.Duration
 }
 
 // waiter is told nil when it gets a place, or else why not.
@@ -71,9 +78,9 @@ func (q *queue) enter(ctx context.Context) (turn, error) {
 	select {
 	case err = <-w.told:
 	case <-late.C:
-		err = q.giveUp(w, engine.ErrBusy, &q.refused)
+		err = q.giveUp(w, engine.ErrBusy, q.noteRefusal)
 	case <-ctx.Done():
-		err = q.giveUp(w, context.Cause(ctx), &q.pressed)
+		err = q.giveUp(w, context.Cause(ctx), q.noteQuit)
 	}
 	if err != nil {
 		return turn{waited: time.Since(w.since)}, err
@@ -99,25 +106,51 @@ func (q *queue) arrive() *waiter {
 	return w
 }
 
-// giveUp ends a wait and notes the time, unless the waiter has been told just now.
-func (q *queue) giveUp(w *waiter, why error, noted *time.Time) error {
+// giveUp ends a wait and has it noted, unless the waiter has been told just now.
+func (q *queue) giveUp(w *waiter, why error, note func(now time.Time, waited time.Duration)) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if i := slices.Index(q.waiting, w); i >= 0 {
-		*noted = time.Now()
+		now := time.Now()
+		note(now, now.Sub(w.since))
 		q.tell(i, why)
 	}
 	return <-w.told
 }
 
+func (q *queue) overloaded(now time.Time) bool { return now.Sub(q.refused) < longWait }
+
+// noteRefusal begins a spell of overload, or lets it go on.
+func (q *queue) noteRefusal(now time.Time, _ time.Duration) {
+	if !q.overloaded(now) {
+		q.overloadWait = shortWait
+	}
+	q.refused = now
+}
+
+// noteQuit counts a client that has given up. Several of them prove overload, and tell by when a refusal must come to be of use.
+func (q *queue) noteQuit(now time.Time, waited time.Duration) {
+	q.pressed = now
+	if now.Sub(q.firstQuit) >= longWait {
+		q.quits = 0
+		q.firstQuit = now
+	}
+	q.quits++
+	if q.quits >= quitsMin {
+		q.noteRefusal(now, waited)
+		q.overloadWait = min(q.overloadWait, max(waited/2, inOrder/2))
+	}
+}
+
 // shed refuses the oldest requests if too many wait, or if the server is overloaded.
 func (q *queue) shed(now time.Time) {
 	for len(q.waiting) > 0 {
-		overdue := now.Sub(q.refused) < longWait && now.Sub(q.waiting[0].since) > shortWait
-		if !overdue && len(q.waiting) <= queueMax {
+		waited := now.Sub(q.waiting[0].since)
+		hopeless := waited > q.overloadWait || len(q.waiting) > shortQueue*q.places
+		if !(hopeless && q.overloaded(now)) && len(q.waiting) <= queueMax {
 			return
 		}
-		q.refused = now
+		q.noteRefusal(now, waited)
 		q.tell(0, engine.ErrBusy)
 	}
 }

@@ -25,6 +25,8 @@ type load struct {
 	queue            queue
 	mu               sync.Mutex
 	answers, refusal []time.Duration
+	// unanswered counts the clients that have given up.
+	unanswered int
 }
 
 func (l *load) ask(patience time.Duration) {
@@ -42,6 +44,8 @@ func (l *load) ask(patience time.Duration) {
 		l.refusal = append(l.refusal, time.Since(began))
 	} else if ctx.Err() == nil {
 		l.answers = append(l.answers, time.Since(began))
+	} else {
+		l.unanswered++
 	}
 }
 
@@ -68,6 +72,9 @@ func TestOverloadLeavesTheCapacityToPromptAnswers(t *testing.T) {
 				all.Wait()
 				if n := within(l.answers, 300*time.Millisecond); n < 1800 {
 					t.Errorf("at %v times the capacity, clients who wait %v get %d prompt answers of the 2,000 that are possible", times, patience, n)
+				}
+				if 5*l.unanswered > len(l.refusal) {
+					t.Errorf("at %v times the capacity, %d clients who wait %v give up, and only %d are refused", times, l.unanswered, patience, len(l.refusal))
 				}
 				if quick := within(l.refusal, 2*shortWait); 10*quick < 8*len(l.refusal) {
 					t.Errorf("at %v times the capacity, %d of %d refusals are quick", times, quick, len(l.refusal))
@@ -97,6 +104,37 @@ func TestNobodyIsRefusedWhoCanBeAnsweredInTime(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTheQueueIsBounded(t *testing.T) {
+	q := &queue{places: 1}
+	for range queueMax + 10 {
+		q.arrive()
+	}
+	if len(q.waiting) > queueMax {
+		t.Errorf("%d requests wait", len(q.waiting))
+	}
+}
+
+// A queue that grows serves its newest request first, however long an earlier queue was.
+func TestAnEarlierBurstDoesNotHideAGrowingQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := &queue{places: 1}
+		for range 10 {
+			q.arrive()
+		}
+		for range 9 {
+			q.passOn()
+		}
+		time.Sleep(2 * shortWait)
+		oldest := q.arrive()
+		time.Sleep(2 * inOrder)
+		newest := q.arrive()
+		q.passOn()
+		if len(newest.told) == 0 || len(oldest.told) > 0 {
+			t.Error("the oldest request comes first")
+		}
+	})
 }
 
 func TestSmallRequestsMeetUpToABatch(t *testing.T) {
