@@ -75,7 +75,7 @@ groups:
           summary: Damaged entries or snapshots were found on the disk of {{ $labels.instance }}. They were replaced from other replicas.
           action: Check that disk.
       - alert: FathomLeadersChangeOften
-        expr: increase(fathom_replica_leader_changes_total[30m]) > 20
+        expr: increase(fathom_replica_leader_changes_total[30m]) > 10
         labels: {severity: warning}
         annotations:
           summary: Shards of {{ $labels.instance }} changed their leaders {{ $value | humanize }} times in half an hour.

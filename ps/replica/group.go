@@ -93,6 +93,7 @@ type Group struct {
 	observed chan raft.Observation
 	watchers sync.WaitGroup
 	leads    atomic.Bool
+	wasLed   atomic.Bool // by any replica, as far as this one has seen
 }
 
 // HasData reports whether a replica's directory holds a log or a snapshot.

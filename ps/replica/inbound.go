@@ -43,6 +43,14 @@ type inbound struct {
 	once sync.Once
 	// firstCommit is the first commit index that a leader has told of.
 	firstCommit atomic.Uint64
+	// invitation is the newest request to stand for election, or nil.
+	invitation atomic.Pointer[invitation]
+}
+
+// invitation is a replica's request to stand for election in a term.
+type invitation struct {
+	from string
+	term uint64
 }
 
 func newInbound(from <-chan raft.RPC, h held, term func() uint64) *inbound {
@@ -116,6 +124,9 @@ func (b *inbound) ask(rpc raft.RPC) (answer raft.RPCResponse, ok bool) {
 	case *raft.AppendEntriesRequest:
 		b.firstCommit.CompareAndSwap(0, q.LeaderCommitIndex)
 		rpc.Command = b.trim(q)
+		answer, ok = b.pass(rpc)
+	case *raft.TimeoutNowRequest:
+		b.invitation.Store(&invitation{from: string(q.ID), term: b.term() + 1})
 		answer, ok = b.pass(rpc)
 	case *raft.RequestVoteRequest:
 		// A candidate is judged by its log. Raft refuses one that is no voter in

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"pgregory.net/rapid"
 )
 
@@ -278,6 +279,31 @@ func TestLeadershipIsHandedOver(t *testing.T) {
 		t.Error("a follower hands over")
 	}
 	c.settled(40, 10)
+}
+
+func TestOnlyElectionsThatNobodyHasAskedForCountAsChangesOfLeaders(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	c.heartbeat = 10 * time.Second // nobody else takes the leadership
+	c.tcp()
+	changes := func() (sum float64) {
+		for _, g := range c.groups {
+			sum += testutil.ToFloat64(g.cfg.Metrics.LeaderChanges)
+		}
+		return sum
+	}
+	c.elect(0)
+	c.push([][]byte{configureCommand()})
+	eventually(t, "the hand-over", func() bool {
+		_ = c.groups[0].HandOver(t.Context(), c.members[1].Node) // the candidate may still be behind
+		return c.groups[1].leads.Load()
+	})
+	c.train(1, 2, 10)
+	if n := changes(); n != 0 {
+		t.Errorf("the first election and a hand-over count as %v changes", n)
+	}
+	c.elect(2)
+	eventually(t, "a counted change", func() bool { return changes() > 0 })
 }
 
 // Leadership is not handed to a replica that is behind: it would not be elected, and

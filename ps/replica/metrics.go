@@ -37,7 +37,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		Snapshots:        counter("snapshots_total", "Snapshots written."),
 		Restores:         counter("restores_total", "Snapshots restored."),
 		CRCErrors:        counter("crc_errors_total", "Damaged entries and snapshots found on disk."),
-		LeaderChanges:    counter("leader_changes_total", "Times a replica of this node won or lost leadership."),
+		LeaderChanges:    counter("leader_changes_total", "Elections in which a replica of this node replaced a leader that had not handed over."),
 		Leaders:          gauge("leaders_count", "The same as fathom_replica_leaders."),
 		leaders:          gauge("leaders", "Groups led by this node."),
 		DiskStall:        gauge("disk_stall_seconds", "Age of the oldest disk operation under way."),

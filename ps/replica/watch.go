@@ -43,6 +43,9 @@ func (g *Group) watchLeader() {
 			g.lead(leads)
 			g.cfg.OnChange()
 		case <-g.observed:
+			if _, id := g.raft.LeaderWithID(); id != "" && string(id) != g.cfg.self().ID() {
+				g.wasLed.Store(true)
+			}
 			g.cfg.OnChange()
 		case <-g.life.Done():
 			g.lead(false)
@@ -55,11 +58,17 @@ func (g *Group) lead(leads bool) {
 	if g.leads.Swap(leads) == leads {
 		return
 	}
-	g.cfg.Metrics.LeaderChanges.Inc()
-	if leads {
-		g.cfg.Metrics.led(1)
-	} else {
+	if !leads {
 		g.cfg.Metrics.led(-1)
+		return
+	}
+	g.cfg.Metrics.led(1)
+	// Healthy groups have a first election, and those in which the leader hands over.
+	replacesLeader := g.wasLed.Swap(true)
+	asked := g.trans.inbound.invitation.Load()
+	handedOver := asked != nil && asked.term == g.raft.CurrentTerm() && asked.from != g.cfg.self().ID()
+	if replacesLeader && !handedOver {
+		g.cfg.Metrics.LeaderChanges.Inc()
 	}
 }
 
