@@ -155,12 +155,15 @@ func (e *Errands) delegate(ctx context.Context, order *proto.Errand) error {
 	return e.run(ctx, order, patience)
 }
 
-// runner gives an errand to an idle node: rather one that has not failed at it, rather the favorite, and rather a worker, whose
+// runner gives an errand to an idle node: one that has not failed at it while such a node lives, rather the favorite, and rather a worker, whose
 // memory holds no shards. It has no name if there is none. With queue, it waits for as long as nodes are busy with other errands.
 func (e *Errands) runner(ctx context.Context, order *proto.Errand, favorite string, failed []Runner, queue bool) (found Runner) {
+	hasFailed := func(n Runner) bool {
+		return slices.ContainsFunc(failed, func(f Runner) bool { return f.Name == n.Name })
+	}
 	rank := func(n Runner) int {
 		switch {
-		case n.Avoided, slices.ContainsFunc(failed, func(f Runner) bool { return f.Name == n.Name }):
+		case n.Avoided, hasFailed(n):
 			return 3
 		case n.Name == favorite:
 			return 0
@@ -180,6 +183,10 @@ func (e *Errands) runner(ctx context.Context, order *proto.Errand, favorite stri
 			return false
 		}
 		all := e.fit(order)
+		// A sick node is always idle, and would use up all tries while the others are busy.
+		if others := slices.DeleteFunc(slices.Clone(all), hasFailed); len(others) > 0 {
+			all = others
+		}
 		slices.SortStableFunc(all, func(a, b Runner) int { return rank(a) - rank(b) })
 		for _, n := range all {
 			if _, busy := e.orders.LoadOrStore(n.Name, own); !busy {

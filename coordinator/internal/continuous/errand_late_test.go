@@ -63,3 +63,17 @@ func TestErrandsAreSharedAndALostNodeCostsOnlyItsOwn(t *testing.T) {
 		}
 	})
 }
+
+func TestASickNodeDoesNotUseUpTheTriesWhileTheOthersAreBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := &Errands{Log: slog.New(slog.DiscardHandler)}
+		e.Runners = func() []Runner {
+			return []Runner{{Name: "sick", Done: e.Of("sick").GetId(), Error: "no space left on device"}, {Name: "sound", Done: e.Of("sound").GetId()}}
+		}
+		e.orders.Store("sound", &proto.Errand{Id: "of somebody else"})
+		time.AfterFunc(time.Minute, func() { e.orders.Delete("sound") })
+		if err := e.run(t.Context(), &proto.Errand{}, time.Minute); err != nil {
+			t.Error(err)
+		}
+	})
+}
