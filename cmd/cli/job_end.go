@@ -25,7 +25,7 @@ const (
 // up to date.
 func (a *app) awaitPublication(ctx context.Context, c client.API, done *proto.JobStatus, w *publishWatch) (model string, err error) {
 	for {
-		s, err := c.Status(ctx, client.NameOf(done))
+		s, err := c.Status(client.UnderWay(ctx), client.NameOf(done))
 		if err != nil {
 			return "", err
 		}

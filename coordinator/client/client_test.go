@@ -429,6 +429,15 @@ func TestWatchOutlivesItsCoordinatorForLonger(t *testing.T) {
 		if waited := time.Since(heard); waited < watchPatience || waited > watchPatience+patience+5*time.Second {
 			t.Errorf("gave up after %s, want %s", waited, watchPatience)
 		}
+		lost, err := Dial(at("b"), n.dial())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer lost.Close()
+		asked := time.Now()
+		if _, err := lost.Status(UnderWay(t.Context()), "j"); err == nil || time.Since(asked) < watchPatience {
+			t.Errorf("the wait for a publication gave up after %s: %v", time.Since(asked), err)
+		}
 	})
 }
 

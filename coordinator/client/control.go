@@ -22,9 +22,16 @@ import (
 // that there is none.
 const patience = 10 * time.Second
 
-// watchPatience is the same for a watch that was under way: what it follows goes on
+// watchPatience is the same for a caller who waits for a job that was under way: that goes on
 // without a coordinator for a while, and ends with it in a local run.
 const watchPatience = 3 * time.Minute
+
+type underWayKey struct{}
+
+// UnderWay returns a context for the calls of somebody who waits for a job. They outlast an absent coordinator for as long as Watch does.
+func UnderWay(ctx context.Context) context.Context {
+	return context.WithValue(ctx, underWayKey{}, true)
+}
 
 // Control is the command line's side of the coordinator. Its errors are gRPC
 // status errors, wrapped, or the cause with which somebody has ended the context.
@@ -83,18 +90,21 @@ type services struct {
 
 // ask sends the leader a request that does no harm if it is repeated.
 func ask[Q, A any](ctx context.Context, c *Control, what string, method func(services, context.Context, Q, ...grpc.CallOption) (A, error), request Q) (answer A, err error) {
-	err = c.call(ctx, c.patience, what, func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
+	err = c.call(ctx, what, func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
 		answer, err = method(cc, ctx, request, o...)
 		return err
 	})
 	return answer, err
 }
 
-// call runs f on the leader. f is tried again, for patience, while the
+// call runs f on the leader. f is tried again, for a limited time, while the
 // leader is looked for; ambiguous tells f that an earlier attempt may have
 // had its effect although the answer was lost.
-func (c *Control) call(ctx context.Context, patience time.Duration, what string, f func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) error) error {
-	limit := time.Now().Add(patience)
+func (c *Control) call(ctx context.Context, what string, f func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) error) error {
+	limit := time.Now().Add(c.patience)
+	if ctx.Value(underWayKey{}) != nil {
+		limit = time.Now().Add(watchPatience)
+	}
 	var pace backoff
 	ambiguous := false
 	for tried := 1; ; tried++ {
@@ -138,7 +148,7 @@ func (c *Control) Restore(ctx context.Context, spec []byte, location string) (st
 // Enqueue is Submit with all that a request can ask for. It sets the request's Run.
 func (c *Control) Enqueue(ctx context.Context, request *proto.SubmitRequest) (reply *proto.SubmitReply, err error) {
 	request.Run = rand.Uint64()
-	err = c.call(ctx, c.patience, "submit job", func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) (err error) {
+	err = c.call(ctx, "submit job", func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) (err error) {
 		reply, err = cc.Submit(ctx, request, o...)
 		if ambiguous && status.Code(err) == codes.AlreadyExists {
 			// Perhaps our own first attempt, at a coordinator of a version that ignores Run.
@@ -245,11 +255,10 @@ func (c *Control) Following(ctx context.Context) (*proto.Follower, error) {
 // error of f ends it and is returned as it is.
 func (c *Control) Watch(ctx context.Context, job string, f func(*proto.JobStatus) error) error {
 	var stop error
-	patient := c.patience // with the first answer
 	for {
 		ended := false
 		heard := false
-		err := c.call(ctx, patient, "watch job", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) error {
+		err := c.call(ctx, "watch job", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) error {
 			stream, err := cc.Watch(ctx, &proto.StatusRequest{Job: job}, o...)
 			for err == nil {
 				var s *proto.JobStatus
@@ -257,7 +266,6 @@ func (c *Control) Watch(ctx context.Context, job string, f func(*proto.JobStatus
 					break
 				}
 				heard = true
-				patient = watchPatience
 				job = NameOf(s) // the newest job may be another one later
 				if stop = f(s); stop != nil {
 					return nil
@@ -276,6 +284,7 @@ func (c *Control) Watch(ctx context.Context, job string, f func(*proto.JobStatus
 		if !heard || ctx.Err() != nil || !passing(errors.Unwrap(err)) {
 			return err
 		}
+		ctx = UnderWay(ctx)
 	}
 }
 
