@@ -13,3 +13,13 @@ func TestTheSummaryNamesTheBusierRole(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSummaryAdvisesNoProcessorsForAJobThatWaits(t *testing.T) {
+	for seconds, waits := range map[float64]bool{100: false, 1000: true} {
+		r := Result{Cluster: Cluster{Workers: 1, PS: 3}, CPUSeconds: map[string]float64{"worker": 80, "ps": 90}, TrainSeconds: seconds}
+		got := strings.Join(r.effortLines(), "\n")
+		if strings.Contains(got, "the network or the disks") != waits || strings.Contains(got, "cores") == waits {
+			t.Errorf("after %v s of training:\n%s", seconds, got)
+		}
+	}
+}
