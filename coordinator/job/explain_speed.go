@@ -10,7 +10,7 @@ import (
 )
 
 // explainSpeed reports how fast the job would train, what bounds that, and what would make it faster.
-func (j *Job) explainSpeed(w io.Writer, m Machines) error {
+func (j *Job) explainSpeed(w io.Writer, m Machines, records int64) error {
 	k := j.Spec.Cluster
 	speed, err := j.CostOn(m, k.Workers, k.PS, k.Shards)
 	if err != nil {
@@ -44,8 +44,21 @@ func (j *Job) explainSpeed(w io.Writer, m Machines) error {
 	fmt.Fprintf(w, "# speed, estimated for workers on machines of %s, servers of %s and 10 Gbit/s: at most %s records a second, bound by %s\n",
 		coresText(m.Cores), coresText(m.ServerCores), threeDigits(speed.RecordsPerSecond), speed.Bound)
 	fmt.Fprintf(w, "# CPU time of a step, estimated: %.1f ms on the busiest worker, %.1f ms on the busiest server\n", 1000*speed.WorkerCPU, 1000*speed.ServerCPU)
+	fmt.Fprintf(w, "# assumed: disks that write %.0f MB/s and sync in %.1f ms, and round trips of %.1f ms\n", m.Disk/1e6, 1000*cost.SyncSeconds, 1000*m.RoundTrip)
+	fmt.Fprintf(w, "# disk bandwidth that a server needs at this speed, estimated: %s MB/s\n", threeDigits(math.Ceil(speed.DiskBytes/speed.Seconds/1e6)))
+	fmt.Fprintf(w, "# traffic between all processes, estimated: %s\n", j.trafficText(speed, records))
 	fmt.Fprintf(w, "# what to add: %s\n", strings.Join(gains, ", or "))
 	return nil
+}
+
+// trafficText has the traffic of all epochs too, if the number of training records is known.
+func (j *Job) trafficText(step StepCost, records int64) string {
+	perRecord := step.TrafficBytes / float64(j.Spec.Train.BatchSize)
+	text := threeDigits(perRecord) + " bytes a record"
+	if records > 0 {
+		text += ", and " + mebibytes(int64(perRecord*float64(records)*float64(j.Spec.Train.Epochs))) + " in all steps"
+	}
+	return text
 }
 
 func coresText(n int) string {

@@ -18,7 +18,7 @@ func (j *Job) explainTime(w io.Writer, size Size, sized bool) error {
 	m := cost.Typical()
 	m.Cores = cmp.Or(size.Cores, m.Cores)
 	m.ServerCores = cmp.Or(size.ServerCores, m.Cores)
-	if err := j.explainSpeed(w, m); err != nil {
+	if err := j.explainSpeed(w, m, size.Records); err != nil {
 		return err
 	}
 	if err := j.explainWorkers(w, m, size.Records); err != nil || size.Records <= 0 {

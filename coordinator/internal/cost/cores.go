@@ -14,8 +14,8 @@ type coreLaw struct {
 
 // These laws are fitted to the speed-ups in cores_test.go. The second is for the work beside the steps.
 var (
-	stepLaw   = coreLaw{serial: 0.4, byLane: 0.6, overlap: 0.2, most: 16}
-	besideLaw = coreLaw{serial: 0.1, most: 16}
+	stepLaw   = coreLaw{serial: 0.28, byLane: 0.72, overlap: 0.1, most: 64}
+	besideLaw = coreLaw{serial: 0.17, most: 16}
 )
 
 // WorthGain is how many times as fast twice the machines or cores must make a job to be of use.

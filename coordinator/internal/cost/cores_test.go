@@ -13,14 +13,14 @@ func local(batch, lanes, depth int) Job {
 }
 
 // measuredGains say how many times as fast as one core some cores make the steps of a job. e2e/measure/README.md says how
-// they are measured.
+// they are measured. Those of fewer cores are left out, because the worker and the server then take cores from each other.
 var measuredGains = []struct {
 	job   Job
 	gains map[int]float64
 }{
 	{local(4096, 1, 0), map[int]float64{16: 1.7}},
-	{local(4096, 4, 0), map[int]float64{16: 2.9, 64: 2.9}},
-	{local(16384, 16, 2), map[int]float64{16: 6.1, 64: 6.0}},
+	{local(4096, 4, 0), map[int]float64{16: 3.7, 64: 4.0}},
+	{local(16384, 16, 2), map[int]float64{16: 7.2, 64: 7.9}},
 }
 
 // localGain is the estimate of such a gain. The worker and the server share the cores, and no link or disk delays them.
@@ -72,7 +72,7 @@ func TestTheLawIsTheBestFit(t *testing.T) {
 
 // These phases of the first job share one law, so each may be off by a third.
 func TestTheLawBesideTheStepsMeetsTheMeasuredGains(t *testing.T) {
-	for phase, measured := range map[string]float64{"the first pass": 7.8, "an evaluation": 5.1} {
+	for phase, measured := range map[string]float64{"the first pass": 4.5, "an evaluation": 4.3} {
 		if estimated := besideLaw.gain(16); max(estimated/measured, measured/estimated) > 4.0/3 {
 			t.Errorf("16 cores make %s %.1f times as fast, and the estimate is %.1f", phase, measured, estimated)
 		}

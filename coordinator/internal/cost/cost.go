@@ -36,8 +36,8 @@ type Machines struct {
 func Typical() Machines { return Machines{Cores: 16, Link: 1.15e9, Disk: 500e6, RoundTrip: 0.2e-3} }
 
 const (
-	// perSync is the seconds for syncing a log.
-	perSync = 0.5e-3
+	// SyncSeconds is the seconds for syncing a log.
+	SyncSeconds = 0.5e-3
 	// jitter is the standard deviation of a worker's time for a step, as a share of it.
 	jitter = 0.1
 	// Even without a pipeline, a part of the less busy role's CPU time passes beside the other's: a worker loads its next batch,
@@ -59,6 +59,8 @@ type Step struct {
 	WorkerCPU, ServerCPU float64
 	// WorkerGain and ServerGain are how many times as fast as one core their cores are, if a worker has enough lanes.
 	WorkerGain, ServerGain float64
+	// DiskBytes are written by the busiest server, and TrafficBytes are sent between all processes.
+	DiskBytes, TrafficBytes float64
 	// Relayed is that of the job.
 	Relayed bool
 	// working is the seconds in which the busiest worker does all its work.
@@ -85,6 +87,8 @@ func estimate(law coreLaw, j Job, m Machines, workers, servers int) Step {
 	l := LoadOf(j, workers, servers)
 	slow := m.slowdown()
 	step := Step{WorkerCPU: slow * l.Worker.At(fitted), ServerCPU: slow * l.Server.At(fitted), Relayed: j.Relayed, law: law}
+	step.DiskBytes = 2 * l.logHeld // snapshots write as much as the log
+	step.TrafficBytes = l.traffic
 	step.WorkerGain, step.ServerGain = law.gain(m.Cores), law.gain(m.serverCores())
 
 	talking := slow * Work{Call: l.Worker.Call, Byte: l.Worker.Byte}.At(fitted)
@@ -100,7 +104,7 @@ func estimate(law coreLaw, j Job, m Machines, workers, servers int) Step {
 	for _, limit := range []Step{
 		{Seconds: max(l.workerIn, l.workerOut) / m.Link, Bound: "the workers' network"},
 		{Seconds: max(l.serverIn, l.serverOut) / m.Link, Bound: "the servers' network"},
-		{Seconds: 2 * l.logHeld / m.Disk, Bound: "the servers' disks"}, // snapshots write as much as the log
+		{Seconds: step.DiskBytes / m.Disk, Bound: "the servers' disks"},
 		{Seconds: serving, Bound: "the servers' processors"},
 	} {
 		if limit.Seconds > step.Seconds {
@@ -128,12 +132,12 @@ func estimate(law coreLaw, j Job, m Machines, workers, servers int) Step {
 func (l Load) waiting(j Job, m Machines) float64 {
 	copies := float64(j.Replicas)
 	seconds := (l.pulled+l.pushed+(copies-1)*l.logLed)/m.Link + 3.5*m.RoundTrip
-	seconds += min(copies, 2)*perSync + (min(copies-1, 1)*l.logLed+l.logHeld)/m.Disk // the leader writes, and then the others
-	if l.relayed {                                                                   // a carrier takes two more hops in each direction
+	seconds += min(copies, 2)*SyncSeconds + (min(copies-1, 1)*l.logLed+l.logHeld)/m.Disk // the leader writes, and then the others
+	if l.relayed {                                                                       // a carrier takes two more hops in each direction
 		seconds += 4*float64(j.ShardBytes)/m.Link + 3*m.RoundTrip
 	}
 	if j.Reduces {
-		seconds += 2*m.RoundTrip + perSync
+		seconds += 2*m.RoundTrip + SyncSeconds
 	}
 	return seconds
 }

@@ -17,6 +17,8 @@ type Load struct {
 	pulled, pushed                           float64
 	// logLed and logHeld are written to the logs that the server leads, and to all that it holds.
 	logLed, logHeld float64
+	// traffic passes all links together.
+	traffic float64
 }
 
 // rows is the number of distinct ids in n records. It is fitted to ids that follow Zipf's law in Criteo's 26 categorical
@@ -79,6 +81,7 @@ func LoadOf(j Job, workers, servers int) Load {
 		l.serverIn, l.serverOut = l.serverIn+denseLed+dense*led, l.serverOut+denseLed+dense*led
 		l.workerIn, l.workerOut = l.workerIn+largest, l.workerOut+2*largest
 	}
+	l.traffic = l.workers*(l.workerIn+l.workerOut) + (copies-1)*l.logLed/led
 	l.Server.Call, l.Server.Byte = l.workers*calls*led, l.serverIn+l.serverOut
 	l.Server.Section = l.workers * sections * led
 	if l.workers*pushes > 1 && !j.Apart {

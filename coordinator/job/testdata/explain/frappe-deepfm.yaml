@@ -110,11 +110,14 @@ spec:
 # parameters: 364,001 of the network, and 11 per row of the table
 # memory of one server, predicted: 149 MiB for every 1,000,000 rows of 156 bytes, 6 MiB for the network, 168 MiB for the process; give it 322 MiB
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 2 lanes
-# speed, estimated for workers on machines of 16 cores, servers of 16 cores and 10 Gbit/s: at most 102,000 records a second, bound by the servers' processors
+# speed, estimated for workers on machines of 16 cores, servers of 16 cores and 10 Gbit/s: at most 109,000 records a second, bound by the workers' processors
 # CPU time of a step, estimated: 81.4 ms on the busiest worker, 41.1 ms on the busiest server
+# assumed: disks that write 500 MB/s and sync in 0.5 ms, and round trips of 0.2 ms
+# disk bandwidth that a server needs at this speed, estimated: 111 MB/s
+# traffic between all processes, estimated: 2,790 bytes a record, and 53,800 MiB in all steps
 # what to add: twice the servers (1.1 times as fast)
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
-# time of all steps with so many, estimated: 4m5s
-# time of the job on its own cluster, estimated: 3m24s (first pass 1s, steps 3m21s, validations and tests 3s, checkpoints not counted without --rows)
+# time of all steps with so many, estimated: 3m43s
+# time of the job on its own cluster, estimated: 3m12s (first pass 1s, steps 3m8s, validations and tests 4s, checkpoints not counted without --rows)
 # disks and the least number of servers: --rows N shows them for tables of N rows
 # digest: d4b16d0a119ef387ee20f49c34fe54baad8f8a8fb9d79eeca61f48dbae28f462

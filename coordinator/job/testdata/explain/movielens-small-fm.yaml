@@ -148,9 +148,12 @@ spec:
 # parameters: 1 of the network, and 11 per row of the table
 # memory of one server, predicted: 195 MiB for every 1,000,000 rows of 204 bytes, less than 1 MiB for the network, 142 MiB for the process; give it 337 MiB
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
-# speed, estimated for workers on machines of 16 cores, servers of 16 cores and 10 Gbit/s: at most 494,000 records a second, bound by the workers' processors
+# speed, estimated for workers on machines of 16 cores, servers of 16 cores and 10 Gbit/s: at most 556,000 records a second, bound by the workers' processors
 # CPU time of a step, estimated: 13.6 ms on the busiest worker, 18.5 ms on the busiest server
+# assumed: disks that write 500 MB/s and sync in 0.5 ms, and round trips of 0.2 ms
+# disk bandwidth that a server needs at this speed, estimated: 57 MB/s
+# traffic between all processes, estimated: 218 bytes a record
 # what to add: twice the servers (1.1 times as fast)
-# workers of use with these machines: 2, at 65 % efficiency; twice as many would gain less than 25 %
+# workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # disks and the least number of servers: --rows N shows them for tables of N rows
 # digest: 2f5e4984b904bdf31adb94c30202ce97cdc4a155da641e59f295926465aea84f until the rows are counted, then that of the job with all values

@@ -222,11 +222,14 @@ spec:
 # memory of one server, predicted: 68 MiB for at most 526,682 rows of 136 bytes, 1 MiB for the network, 160 MiB for the process; give it 230 MiB
 # a value that min_count keeps waiting takes 29 bytes instead of a row: 28 MiB on one server for every 1,000,000
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
-# speed, estimated for workers on machines of 16 cores, servers of 16 cores and 10 Gbit/s: at most 125,000 records a second, bound by the servers' processors
+# speed, estimated for workers on machines of 16 cores, servers of 16 cores and 10 Gbit/s: at most 149,000 records a second, bound by the servers' processors
 # CPU time of a step, estimated: 21.4 ms on the busiest worker, 36.1 ms on the busiest server
-# what to add: twice the servers (1.3 times as fast)
+# assumed: disks that write 500 MB/s and sync in 0.5 ms, and round trips of 0.2 ms
+# disk bandwidth that a server needs at this speed, estimated: 147 MB/s
+# traffic between all processes, estimated: 2,390 bytes a record, and 3,414 MiB in all steps
+# what to add: twice the servers (1.1 times as fast)
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
-# time of all steps with so many, estimated: 13s
-# time of the job on its own cluster, estimated: 14s (first pass 1s, steps 13s, validations and tests 1s, checkpoints 1s)
+# time of all steps with so many, estimated: 12s
+# time of the job on its own cluster, estimated: 12s (first pass 2s, steps 11s, validations and tests 1s, checkpoints 1s)
 # disk, predicted: 2,907 MiB on each server, less than 1 MiB of temporary space for the coordinator, 44 MiB for an export
 # digest: fcfad87fb278271c192e8b3891defd9a5e61b4a1968c944c57db39ae602a336b until the rows are counted, then that of the job with all values
