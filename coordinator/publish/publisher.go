@@ -62,6 +62,11 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 	case result.Gate != nil && !result.Gate.Passed && !p.force:
 		return "", coordinator.HeldBack(result.Gate.Reasons())
 	}
+	if why := unjudged(m.Job, result.Gate, err); why != "" {
+		if current, err := next.current(ctx); err == nil && current != "" {
+			result.Warnings = append(result.Warnings, report.Unjudged+", because "+why)
+		}
+	}
 	name, err := claim(ctx, models, result, next.spent)
 	if err != nil {
 		return "", err
@@ -94,6 +99,27 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 		slog.Warn("old models are not deleted", "place", models, "error", err)
 	}
 	return next.record(ctx)
+}
+
+// unjudged returns why the gate has not compared a job's model with the current one, given its verdict and its error. It is empty if it has.
+func unjudged(j *job.Job, v *report.Verdict, failure error) string {
+	switch {
+	case j.Spec.Data.Format == job.FormatSynthetic:
+		return "the data are generated"
+	case !j.Gated():
+		return "spec.gate.enabled is false"
+	case failure != nil:
+		return "it has failed: " + failure.Error()
+	case j.Spec.From != nil: // it is compared with the model that it continues
+		return ""
+	case j.Spec.Data.Events != nil:
+		return "it checks only the lists of a recommender that is trained from scratch"
+	case v == nil:
+		return "the store had no model yet when the gate ran"
+	case v.Models == nil:
+		return "it has no held-out AUC of both: " + strings.Join(v.Notes, "; ")
+	}
+	return ""
 }
 
 // claim takes the next number of a store by writing a result there, because other jobs may publish at the same time.

@@ -142,6 +142,12 @@ func New(s *proto.JobStatus) (*Result, error) {
 		Versions:     version.Read(),
 		Checkpoints:  checkpointsOf(s),
 	}
+	if text := s.GetVersions(); len(text) > 0 { // the coordinator decides the model, whoever writes the report
+		r.Versions = version.Info{}
+		if err := json.Unmarshal(text, &r.Versions); err != nil {
+			return nil, fmt.Errorf("versions of job %s from the coordinator: %w", s.GetJob(), err)
+		}
+	}
 	r.Parts, r.Fields = PartsOf(s), fieldsOf(s)
 	r.addScores(s.GetScores(), s.GetStage(), j.Spec.Train.RestoreBest)
 	r.Notices = NoticesOf(s)
@@ -201,6 +207,9 @@ func New(s *proto.JobStatus) (*Result, error) {
 
 // Superseded begins the warning of a job whose model is not the current one of its store.
 const Superseded = "the job was published before"
+
+// Unjudged begins the warning of a job whose model has replaced another one without being compared with it.
+const Unjudged = "the publishing gate has not compared this model with the one that it replaces"
 
 // Findings returns those members of the result that a summary shows and that a job's status does not tell.
 func (r *Result) Findings() ([]byte, error) {

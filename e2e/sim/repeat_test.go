@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/publish"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/export"
@@ -101,7 +103,7 @@ func TestRepeatedAndRecoveredJobsChangeNothing(t *testing.T) {
 	})
 }
 
-// TestAJobThatIsTrainedAgainPassesTheGate only if its data and its model resemble those of the current one.
+// TestAJobThatIsTrainedAgainPassesTheGate only if its data and its model resemble those of the current one, whatever its name.
 func TestAJobThatIsTrainedAgainPassesTheGate(t *testing.T) {
 	write := func(name string, label func(n, item int) int) string {
 		text := []byte("label,size,user,item\n")
@@ -125,9 +127,22 @@ func TestAJobThatIsTrainedAgainPassesTheGate(t *testing.T) {
 			j.Spec.Gate, j.Spec.Data.Holdout = nil, &job.Holdout{Test: 0.3}
 			j.Spec.Model, j.Spec.Train.Optimizer.LearningRate = model.Spec{Name: "lr"}, 0.1
 		}
-		for _, c := range [][2]string{{monday, "000001"}, {inverted, "the current model's AUC on the new test split"}, {rare, "its label rate is"}, {tuesday, "000002"}} {
-			if got := v.apply(ctx, appliedJob{name: "m", file: c[0]}); !strings.Contains(got, c[1]) {
+		for night, c := range [][2]string{{monday, "000001"}, {inverted, "the current model's AUC on the new test split"}, {rare, "its label rate is"}, {tuesday, "000002"}} {
+			if got := v.apply(ctx, appliedJob{name: fmt.Sprint("night-", night), file: c[0]}); !strings.Contains(got, c[1]) {
 				v.wrong.Errorf("%s: %s; want %s", c[0], got, c[1])
+			}
+		}
+		judged := v.change
+		v.change = func(j *job.Job) {
+			judged(j)
+			j.Spec.Gate = &job.Gate{Enabled: new(false)}
+		}
+		v.apply(ctx, appliedJob{name: "unjudged", file: inverted})
+		for model, warned := range map[string]bool{"000002": false, "000003": true} {
+			r, err := report.Read(ctx, filepath.Join(v.models, model, report.ResultFile))
+			v.must(err)
+			if slices.Contains(r.Warnings, report.Unjudged+", because spec.gate.enabled is false") != warned {
+				v.wrong.Errorf("model %s has the warnings %q", model, r.Warnings)
 			}
 		}
 	})

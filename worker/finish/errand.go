@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -154,6 +156,16 @@ func (m *Model) StoreResult(ctx context.Context, at string) error {
 	m.Result.Gate, err = gate.Stored(ctx, at)
 	if err := errors.Join(err, m.Result.AddArtifact(at, manifest)); err != nil {
 		return err
+	}
+	// Only the publisher knows why a model was not judged, and has noted that in the result with which it claimed the number.
+	claimed, err := report.Read(ctx, checkpoint.Join(at, report.ResultFile))
+	if bucket.Passing(err, false) { // a follower claims no number, and a damaged result is written anew
+		return err
+	}
+	for _, w := range cmp.Or(claimed, &report.Result{}).Warnings {
+		if strings.HasPrefix(w, report.Unjudged) && !slices.Contains(m.Result.Warnings, w) {
+			m.Result.Warnings = append(m.Result.Warnings, w)
+		}
 	}
 	return artifact.WithBucket(ctx, at, func(b checkpoint.Bucket) error {
 		return b.Create(ctx, report.ResultFile, func(w io.Writer) error { return report.Write(w, m.Result) })

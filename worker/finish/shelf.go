@@ -201,7 +201,7 @@ func (h *Shelf) Judge(ctx context.Context, e *proto.Errand, elsewhere bool) (v *
 		if err != nil {
 			return nil, err
 		}
-		if current != nil && current.Name == c.Job.Metadata.Name {
+		if current != nil {
 			c.Replaces = checkpoint.Join(models, name)
 		}
 	}

@@ -46,8 +46,7 @@ type Candidate struct {
 	// Followed says that the job is a follower's. Any other model from scratch has nothing to be compared with and gets no
 	// verdict: its last files are only measured, as the reference for the next job.
 	Followed bool
-	// Replaces is the current model of its store, if an earlier training of the same job has published that. A model from
-	// scratch then gets a verdict too.
+	// Replaces is the current model of its store, whichever job has published that. A model from scratch then gets a verdict too.
 	Replaces string
 }
 

@@ -25,7 +25,9 @@ func (e *examination) compareRetrained(ctx context.Context) error {
 	}
 	return e.withModel(ctx, e.Replaces, func(current *model) error {
 		e.setCurrent(current)
-		e.compareFiles(history{files: cmp.Or(before, &record{}).Files})
+		if len(e.shared) > 0 { // else its labels mean something else
+			e.compareFiles(history{files: cmp.Or(before, &record{}).Files})
+		}
 		split := heldOutSplit(e.Job.Spec.Data)
 		if split == "" || len(e.shared) == 0 {
 			e.note("the new model is not compared with the current one, because the job holds out no records or has other tasks")
