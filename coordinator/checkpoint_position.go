@@ -47,6 +47,7 @@ func (r *run) positionAt(step uint64) (*position, *searchRecord) {
 	s.Spec, s.Tables, s.Usage, s.Resharding, s.Parts = nil, nil, nil, nil, nil // the workers tell the parts again
 	p.then, p.origin, p.generation, p.pinned, p.cpu = nil, nil, 0, nil, nil
 	p.placed = false
+	p.restarts = 0
 	p.turn = 0
 	return p, record
 }
@@ -113,6 +114,7 @@ type manifestSource struct {
 	// job is the new one, with what it left open as the checkpoint's has it.
 	job      *job.Job
 	origin   origin
+	manifest *checkpoint.Manifest
 	position *position
 	search   *searchRecord
 	snapshot []byte
@@ -182,7 +184,7 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 	if d := checkpoint.Differences(m.Schema, r.layout.checkpointSchema()); len(d) > 0 {
 		return nil, fmt.Errorf("the job cannot continue from this checkpoint:\n  %s", strings.Join(d, "\n  "))
 	}
-	s := &manifestSource{job: j, position: p, search: search, snapshot: m.Snapshot, restoresBest: r.restoresBest() && !p.inFinalStage(),
+	s := &manifestSource{job: j, manifest: m, position: p, search: search, snapshot: m.Snapshot, restoresBest: r.restoresBest() && !p.inFinalStage(),
 		origin: origin{Location: location, Step: m.Step, Hash: m.StateHash, DataDigest: m.DataDigest}}
 	return s, s.pinBest(ctx, m)
 }
@@ -222,9 +224,6 @@ func positionFrom(from *manifestSource, j *job.Job, now time.Time) *position {
 func checkPlace(j *job.Job) error {
 	c := &j.Spec.Checkpoint
 	if c.Dir == "" {
-		if c.EverySteps > 0 || c.EveryMinutes > 0 {
-			return errNoPlace
-		}
 		return nil
 	}
 	if err := stored.CheckLocation(c.Dir); err != nil {

@@ -33,6 +33,16 @@ func (c *checkpoints) refuseRequests() {
 	c.requests = nil
 }
 
+// abandon gives an error to all who wait for a checkpoint.
+func (c *checkpoints) abandon(err error) {
+	if c.attempt != nil {
+		c.requests = append(c.requests, c.attempt.waiters...)
+	}
+	(&attempt{waiters: c.requests}).finish(checkpointResult{err: err})
+	c.requests = nil
+	c.attempt = nil
+}
+
 // Checkpoint makes a checkpoint of a job and answers when it exists.
 func (c *control) Checkpoint(ctx context.Context, r *proto.CheckpointRequest) (*proto.CheckpointInfo, error) {
 	var result <-chan checkpointResult

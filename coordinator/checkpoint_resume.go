@@ -19,7 +19,7 @@ import (
 // A job that a coordinator was started with may have been trained before, by a cluster whose store is lost.
 // Once the workers have hashed the data, and before any shard is placed, the leader looks for a checkpoint
 // of the same name, settings, data and version of fathom. Training on from there gives the same model as
-// training from the start.
+// training from the start. A job that has lost a shard resumes in the same way: see lost_majority.go.
 
 // resumeTries is how often the place of checkpoints is read before the job trains from the start instead. An outage is waited for.
 const resumeTries = 6
@@ -31,24 +31,36 @@ func (c *checkpoints) resume(ctx context.Context) {
 		return
 	}
 	c.resuming = true
-	spec, data := r.spec, r.position.digest
+	spec, at, fallbacks := r.spec, r.position, r.fallbacks()
+	find := func() (*manifestSource, error) {
+		if at.startsOver() {
+			return firstUsable(ctx, spec, at, fallbacks)
+		}
+		return newestOwn(ctx, spec, at.digest)
+	}
 	l.side.Go(func() {
-		from, err := newestOwn(ctx, spec, data)
+		from, err := find()
 		for try := 1; (c.awaitsList(err) || err != nil && try < resumeTries) && ctx.Err() == nil; try++ {
 			select {
 			case <-time.After(retryPause):
-				from, err = newestOwn(ctx, spec, data)
+				from, err = find()
 			case <-ctx.Done():
 			}
 		}
 		if ctx.Err() != nil {
 			return
 		}
+		unread := err
 		if err != nil {
+			from = nil
 			l.log.Warn("the job trains from the start: its earlier checkpoints, if there are any, cannot be read", "job", r.name, "error", err)
 		}
 		err = l.commit(ctx, func(now time.Time) (*write, error) {
 			if r != l.active() {
+				return nil, nil
+			}
+			if from == nil && at.startsOver() && r.lacksItsBeginning() {
+				r.fail(false, "%s, and no checkpoint of the job can be used (%v): submit it again", restartNotice, unread)
 				return nil, nil
 			}
 			return l.resumeFrom(r, from, now), nil
@@ -73,9 +85,17 @@ func (c *checkpoints) awaitsList(err error) bool {
 // resumeFrom is the write that lets a job start again from a checkpoint; with nil, that lets it go on as it is.
 func (l *leader) resumeFrom(r *run, from *manifestSource, now time.Time) *write {
 	if from == nil {
-		return l.setPosition(r.entry, now, func(p *position) { p.resumes = false })
+		return l.setPosition(r.entry, now, func(p *position) {
+			p.resumes = false
+			p.status.Checkpoints = nil
+			p.pinned = nil
+		})
 	}
 	w := l.setPosition(r.entry, now, func(p *position) {
+		if p.startsOver() {
+			p.startOverFrom(from, now)
+			return
+		}
 		inherited := p.status.GetInherited()
 		*p = *positionFrom(from, from.job, now)
 		p.status.Inherited, p.status.SpecDigest = inherited, r.position.status.GetSpecDigest()

@@ -36,7 +36,7 @@ var usual = withDefaultSizes(job.Cluster{})
 
 // awaitsSizes reports whether the job is yet to get its sizes for good.
 func (e *entry) awaitsSizes() bool {
-	return e.submitted.Open != openSizes{} && e.position.digest == ""
+	return e.submitted.Open != openSizes{} && e.position.digest == "" && !e.position.placed
 }
 
 // serversThere is the number of servers for a job that gives none. Fewer than the usual number mean a single replica,

@@ -183,22 +183,8 @@ func (l *leader) admit(ctx context.Context, j *job.Job, restore string) (a *admi
 	if _, err := newLayout(a.job); err != nil {
 		return nil, err
 	}
-	spec := &a.job.Spec
-	if spec.Checkpoint.Dir == "" {
-		switch {
-		case spec.Data.Events != nil:
-			return nil, fmt.Errorf("spec.data.events: the workers write the records beside the checkpoints, and %w", errNoPlace)
-		case spec.Train.RestoreBest:
-			return nil, fmt.Errorf("spec.train.restore_best: %w; or set restore_best: false to end with the last model", errNoPlace)
-		case len(a.job.FinalSplits()) > 0:
-			return nil, fmt.Errorf("spec.train.final_stage: %w; or remove final_stage", errNoPlace)
-		case spec.Budget.Serves():
-			return nil, fmt.Errorf("spec.budget.serving: %w", errNoPlace)
-		case spec.Checkpoint.AtEnd:
-			return nil, fmt.Errorf("spec.checkpoint.at_end: %w", errNoPlace)
-		case spec.Search != nil && spec.Search.KeepSupernet:
-			return nil, fmt.Errorf("spec.search.keep_supernet: %w", errNoPlace)
-		}
+	if setting, otherwise := a.job.LacksCheckpointDir(); setting != "" {
+		return nil, fmt.Errorf("%s: %w%s", setting, errNoPlace, otherwise)
 	}
 	if a.spec = a.job.JSON(); len(a.spec) > specBytesMax {
 		return nil, fmt.Errorf("the spec with its defaults has %d bytes, at most %d are accepted", len(a.spec), specBytesMax)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/internal/monitor"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/version"
 )
 
 // decide returns the one phase change that is due now, or nil. It changes
@@ -28,7 +29,7 @@ func (l *leader) decide(now time.Time) *write {
 		return l.moveReplicas(l.run, now)
 	}
 	l.judgeFailures(r, now)
-	l.checkFollowedData(r, now)
+	l.checkOtherData(r, now)
 	if r.fault != nil {
 		return l.end(r, now, proto.Phase_PHASE_FAILED, func(p *position) {
 			p.status.Error, p.status.ErrorIsInput, p.status.Outage = r.fault.message, r.fault.input, r.fault.outage
@@ -38,6 +39,9 @@ func (l *leader) decide(now time.Time) *write {
 				p.status.Error += "; " + mixed
 			}
 		})
+	}
+	if w := l.startOver(r, now); w != nil {
+		return w
 	}
 	if w := l.moveReplicas(r, now); w != nil {
 		return w
@@ -186,6 +190,7 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 	changes = append(changes, func(p *position) {
 		p.status.ModelHash = modelHash(groups)
 		p.status.Tables = r.sumTables(groups)
+		p.status.Versions = encode(version.Read())
 	})
 	searched := l.searched(r, location, modelHash(groups))
 	if searched == nil {

@@ -7,7 +7,8 @@ import (
 )
 
 // Dispensable is an error unless a server's disk may be thrown away: every shard that it has a
-// replica of must have a majority in service on other servers. Only the leader knows that.
+// replica of must have a majority in service on other servers, unless the job has stopped waiting for its servers, or has
+// ended with a checkpoint. Only the leader knows that.
 func (s *Service) Dispensable(server string) error {
 	l := s.led.Load()
 	if l == nil {
@@ -18,6 +19,11 @@ func (s *Service) Dispensable(server string) error {
 	r := l.hosted()
 	now := time.Now()
 	if r == nil || r.place == nil || !r.place.Formed {
+		return nil
+	}
+	saved := r.ended() && !r.unsaved()
+	givenUp := !r.ended() && r.loss.overdue(now)
+	if saved || givenUp {
 		return nil
 	}
 	for i := range r.place.Shards {

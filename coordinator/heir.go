@@ -177,9 +177,17 @@ func updatesOf(of *checkpoint.Source) (uint64, error) {
 
 // goOn changes the position of a new job to that of one with a predecessor.
 func (p *predecessor) goOn(at *position) {
-	at.generation, at.origin = 1, &p.origin
-	at.start, at.lastStep = p.origin.Version, p.origin.Version
-	at.status.Step, at.status.Inherited, at.status.Notices = p.origin.Version, p.inherited, bounded(p.changes)
+	at.generation = 1
+	at.inherit(&p.origin)
+	at.status.Inherited, at.status.Notices = p.inherited, bounded(p.changes)
+}
+
+// inherit lets a position begin behind the steps of an earlier model.
+func (p *position) inherit(from *origin) {
+	p.origin = from
+	p.start = from.Version
+	p.lastStep = from.Version
+	p.status.Step = from.Version
 }
 
 // notices returns all that a run has to say once its data are known: first what a warm start changes,

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -103,6 +104,20 @@ func TestAnInitialJobIsPublishedOnce(t *testing.T) {
 		awaitInitial(t, c.control("c1"), published)
 		if f.newest != "of another job" {
 			t.Errorf("the next leader has published it again")
+		}
+	})
+}
+
+func TestAPublicationThatFailsCountsAsAWaitForStorage(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *cluster) {
+		f := &folder{models: map[string]string{}, fails: 1000}
+		s, _ := c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Submit: spec(t, "first", nil), Publish: t.TempDir(), Publisher: f})
+		c.servers("c0")
+		c.worker("worker-0", simWorker{digest: "d"}, "c0")
+		awaitInitial(t, c.control("c0"), func(s *proto.JobStatus) bool { return s.GetPublication().GetError() != "" })
+		time.Sleep(time.Minute) // virtual
+		if waited := testutil.ToFloat64(s.metrics.outage.WithLabelValues()); waited < 50 {
+			t.Errorf("the metric is %v s after a minute", waited)
 		}
 	})
 }

@@ -351,7 +351,7 @@ func (l *leader) setPosition(e *entry, now time.Time, change func(p *position)) 
 	before, after := e.phase(), p.status.GetPhase()
 	moved := before != after || e.position.split != p.split || e.position.status.GetEpoch() != p.status.GetEpoch()
 	if moved {
-		if before == proto.Phase_PHASE_TRAINING {
+		if before == proto.Phase_PHASE_TRAINING && !p.startsOver() {
 			p.status.TrainSeconds += seconds(now.Sub(time.Unix(0, p.enteredNano)))
 		}
 		p.enteredNano = now.UnixNano()

@@ -58,7 +58,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		step:             gauge("job_step", "Last global step applied by every shard of the active job."),
 		samplesPerSecond: gauge("job_samples_per_second", "Training speed of the active job."),
 		loss:             gauge("job_loss", "Mean training loss of the last steps of the active job."),
-		outage:           gauge("storage_wait_seconds", "How long training or publishing has stood still because an object store or a volume is away."),
+		outage:           gauge("storage_wait_seconds", "How long training or publishing has stood still because an object store or a volume is away, or refuses a model."),
 		short:            gauge("job_shards_lacking_replicas", "Shards of the active job that have fewer replicas in service than it asks for."),
 		culprits:         flags{GaugeVec: gauge("node_trouble", "1 for a server or worker that is gone, avoided or slow.", "member", "trouble")},
 		unstarted:        flags{GaugeVec: gauge("job_start_blocked", "1 for a job that cannot start for want of servers or workers.", "training_job")},

@@ -82,8 +82,11 @@ func (r *run) blocked() bool {
 
 // ownOutage is what keeps the leader from submitting a job or publishing a model.
 func (l *leader) ownOutage() string {
-	if bucket.Passing(l.refusal, false) || l.publication.Outage.Load() || l.follower.Outage.Load() {
-		return "a store is away"
+	unpublished := slices.ContainsFunc(l.entries, func(e *entry) bool {
+		return e.phase() == proto.Phase_PHASE_DONE && l.publicationOf(e).GetError() != ""
+	})
+	if unpublished || bucket.Passing(l.refusal, false) || l.publication.Outage.Load() || l.follower.Outage.Load() {
+		return "a store is away, or refuses a model"
 	}
 	return ""
 }

@@ -93,6 +93,8 @@ type position struct {
 	factor float32
 	// digest of the data all workers agreed on; empty until they have.
 	digest string
+	// readBy is the build of a worker that has found that digest. Releases up to 0.8 have not noted it.
+	readBy string
 	// searchModel is the model that a job with a search is at: modelSupernet or modelWinner. It is stored as "stage".
 	searchModel string
 	// start is the version that the training under way has begun with: that of a warm start, a winner or the final stage.
@@ -114,6 +116,8 @@ type position struct {
 	resumes bool
 	// placed says that an earlier generation has had groups, to which the model of the job before has given way.
 	placed bool
+	// restarts counts how often the job has started over: see lost_majority.go.
+	restarts uint64
 	// turn grows with every start of a job, which need not be in the order of their numbers.
 	turn uint64
 	// kept says which of its checkpoints are still there: see kept.go.
@@ -130,6 +134,7 @@ type positionRecord struct {
 	LastStep    uint64          `json:"last_step"`
 	Factor      float32         `json:"learning_rate_factor"`
 	Digest      string          `json:"data_digest,omitempty"`
+	ReadBy      string          `json:"read_by,omitempty"`
 	EnteredNano int64           `json:"entered_unix_nano"`
 	Stage       string          `json:"stage,omitempty"`
 	Start       uint64          `json:"start,omitempty"`
@@ -141,6 +146,7 @@ type positionRecord struct {
 	Smoothing   *smoothing      `json:"smoothing,omitempty"`
 	Resumes     bool            `json:"resumes,omitempty"`
 	Placed      bool            `json:"placed,omitempty"`
+	Restarts    uint64          `json:"restarts,omitempty"`
 	Turn        uint64          `json:"turn,omitempty"`
 	Kept        string          `json:"kept,omitempty"`
 	Searches    string          `json:"searches,omitempty"`
@@ -229,8 +235,9 @@ type entry struct {
 }
 
 // id names this run of the job towards servers and workers: a name may be used
-// again, and must not meet the logs of the run before.
-func (e *entry) id() string { return fmt.Sprintf("%s-%016x", e.name, e.run) }
+// again, and must not meet the logs of the run before. It changes when the job starts over, because a worker
+// that has been in the final stage must open its data anew.
+func (e *entry) id() string { return fmt.Sprintf("%s-%016x", e.name, e.run+e.position.restarts) }
 
 func (e *entry) phase() proto.Phase { return e.position.status.GetPhase() }
 func (e *entry) ended() bool        { return client.Ended(e.phase()) }
@@ -283,8 +290,8 @@ func (p *position) record() (positionRecord, error) {
 		return positionRecord{}, fmt.Errorf("encode job status: %w", err)
 	}
 	return positionRecord{Status: status, Split: p.split, LastStep: p.lastStep, Factor: p.factor,
-		Digest: p.digest, EnteredNano: p.enteredNano, Stage: p.searchModel, Start: p.start,
-		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Smoothing: p.smoothing, Resumes: p.resumes, Placed: p.placed, Turn: p.turn, Kept: p.kept, Searches: p.searches, CPU: p.cpu}, nil
+		Digest: p.digest, ReadBy: p.readBy, EnteredNano: p.enteredNano, Stage: p.searchModel, Start: p.start,
+		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Smoothing: p.smoothing, Resumes: p.resumes, Placed: p.placed, Restarts: p.restarts, Turn: p.turn, Kept: p.kept, Searches: p.searches, CPU: p.cpu}, nil
 }
 
 func decodePosition(b []byte) (*position, error) {
@@ -296,8 +303,8 @@ func decodePosition(b []byte) (*position, error) {
 	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(r.Status, status); err != nil {
 		return nil, err
 	}
-	p := &position{status: status, split: r.Split, lastStep: r.LastStep, factor: r.Factor, digest: r.Digest, enteredNano: r.EnteredNano, searchModel: r.Stage, start: r.Start,
-		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, smoothing: r.Smoothing, resumes: r.Resumes, placed: r.Placed, turn: r.Turn, kept: r.Kept, searches: r.Searches, cpu: r.CPU}
+	p := &position{status: status, split: r.Split, lastStep: r.LastStep, factor: r.Factor, digest: r.Digest, readBy: r.ReadBy, enteredNano: r.EnteredNano, searchModel: r.Stage, start: r.Start,
+		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, smoothing: r.Smoothing, resumes: r.Resumes, placed: r.Placed, restarts: r.Restarts, turn: r.Turn, kept: r.Kept, searches: r.Searches, cpu: r.CPU}
 	if p.stage() == stageUnknown || status.GetJob() == "" {
 		return nil, errors.New("its job or phase is missing or unknown")
 	}

@@ -50,6 +50,7 @@ type run struct {
 	fault    *fault
 	outage   outage
 	failures failures
+	loss     majorityLoss
 	// taken is when this leader has taken the job up, and trains when it first saw it train.
 	taken, trains time.Time
 	// yields says that it is to stop at a checkpoint, and let a follower's job pass.

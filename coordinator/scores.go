@@ -61,6 +61,9 @@ func (l *leader) positionOps(e *entry, p *position) (ops []store.Op, done func()
 	if len(all) == next.n {
 		return ops, func() {}, nil
 	}
+	if len(all) == 0 { // the job starts over
+		return append(ops, store.DeleteAll(l.keys.job(e.number)+"scores/")), func() { e.scores = storedScores{} }, nil
+	}
 	if next.n-next.last >= scoresPerRecord {
 		next.last = next.n
 	}

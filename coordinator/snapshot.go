@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -41,14 +42,24 @@ func (r *run) difference(workers ...*node) string {
 	return ""
 }
 
-// checkFollowedData fails a follower's job whose data have changed for all workers. Any other job waits for them as in an outage,
-// but a follower does better to try again with the files as they are now.
-func (l *leader) checkFollowedData(r *run, now time.Time) {
-	if !r.submitted.Follows || !r.starving {
+// checkOtherData fails a job whose data have changed for all workers, unless it is to wait for them as in an outage. A follower does
+// better to try again with the files as they are now. And no wait helps if another version reads the same files differently.
+func (l *leader) checkOtherData(r *run, now time.Time) {
+	if !r.starving {
 		return
 	}
 	workers := l.live(roleWorker, now)
-	if len(workers) > 0 && !slices.ContainsFunc(workers, func(n *node) bool { return !n.worker(r.id()).GetOtherData() }) {
+	all := func(holds func(n *node) bool) bool {
+		return len(workers) > 0 && !slices.ContainsFunc(workers, func(n *node) bool { return !holds(n) })
+	}
+	readsDifferently := func(n *node) bool {
+		return n.worker(r.id()).GetSameFiles() && n.report.GetBuild() != r.position.readBy
+	}
+	switch {
+	case r.snapshot != nil && all(readsDifferently):
+		r.fail(false, "its files are unchanged, but fathom %s reads other records from them than %s, with which the job began: submit it again to train it with this version",
+			workers[0].report.GetBuild(), cmp.Or(r.position.readBy, "the earlier version"))
+	case r.submitted.Follows && all(func(n *node) bool { return n.worker(r.id()).GetOtherData() }):
 		r.fail(false, "%s", r.outage.why)
 	}
 }

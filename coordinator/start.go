@@ -199,6 +199,7 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 	w := l.setPosition(r.entry, now, func(p *position) {
 		l.note(r, p, now)
 		p.digest, p.marks = agreed.GetDigest(), agreed.GetMarks()
+		p.readBy = workers[0].report.GetBuild()
 		p.status.Splits, p.status.TeacherAuc = agreed.GetSplits(), agreed.GetTeacherAuc()
 		p.status.Notices = r.notices(stage, int64(rows), agreed)
 		if fields := agreed.GetFields(); len(fields) <= fieldsMax {

@@ -125,7 +125,7 @@ func (l *leader) detail(e *entry, now time.Time) string {
 		return l.pendingDetail(e, now)
 	}
 	does := l.does(r, now)
-	return r.outageDetail(now) + strings.TrimPrefix(does+l.reshardDetail(r, now), "; ") + r.checkpoints.writes() + l.reasons(r, does, now) + l.domainWarning(r)
+	return r.outageDetail(now) + strings.TrimPrefix(does+l.lossDetail(r, now)+l.reshardDetail(r, now), "; ") + r.checkpoints.writes() + l.reasons(r, does, now) + l.domainWarning(r)
 }
 
 // does is what a run does, or what it waits for.

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -42,6 +43,8 @@ func TestTraces(t *testing.T) {
 			"read":       c.read,
 			"new-worker": c.newWorker,
 			"lack":       c.lack,
+			"upgrade":    c.upgrade,
+			"erase":      c.erase,
 			"wait":       c.wait,
 			"form":       c.form,
 			"reach":      c.reach,
@@ -54,7 +57,7 @@ func TestTraces(t *testing.T) {
 
 // untraced are the members of records that no stage depends on: times, measurements, and the settings, for which their digest stands.
 var untraced = []string{"entered_unix_nano", "createdUnixNano", "startedUnixNano", "endedUnixNano", "cpu_seconds", "usage", "tables", "bytes",
-	"reliability", "samples", "values", "meanLabel", "meanPrediction", "logLoss", "spec", "shards", "dense", "map_version", "stateHash", "state_hash", "tasks"}
+	"reliability", "samples", "values", "meanLabel", "meanPrediction", "logLoss", "spec", "shards", "dense", "map_version", "stateHash", "state_hash", "tasks", "versions", "read_by"}
 
 // tracedJob has ten steps in an epoch of 1,000 records.
 const tracedJob = `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: job}, spec: {
@@ -74,6 +77,8 @@ type tracedCluster struct {
 	data map[string]*proto.DataReport
 	// worker has what else the worker reports of its present job.
 	worker proto.WorkerReport
+	// build is the worker's, unless it is empty.
+	build string
 	// group is the server's only replica, and nil before the first one is formed.
 	group *proto.GroupReport
 	// stages are the last that were printed, by the number of the job.
@@ -169,6 +174,19 @@ func (c *tracedCluster) newWorker([]string) { clear(c.data) }
 func (c *tracedCluster) lack(words []string) {
 	c.worker.Outage = strings.Join(words, " ")
 	c.worker.OtherData = true
+}
+
+// upgrade is "upgrade BUILD": the worker is restarted with a version that finds other records in the same files.
+func (c *tracedCluster) upgrade(args []string) {
+	c.newWorker(nil)
+	c.lack([]string{"the files have other records"})
+	c.worker.SameFiles = true
+	c.build = args[0]
+}
+
+// erase is "erase": the server comes back with an empty disk.
+func (c *tracedCluster) erase([]string) {
+	c.group = &proto.GroupReport{Job: c.group.GetJob(), Lost: true, Error: "replica has no data"}
 }
 
 // wait is "wait DURATION", in which both nodes keep reporting.
@@ -293,11 +311,12 @@ func (c *tracedCluster) report() {
 		server.Groups = append(server.Groups, pb.CloneOf(c.group))
 	}
 	id := c.workerOrder().GetJob()
-	worker := &proto.NodeReport{Node: roleWorker, Role: roleWorker, Build: client.Build(), Worker: &proto.WorkerReport{Job: id, Data: c.data[id]}}
+	worker := &proto.NodeReport{Node: roleWorker, Role: roleWorker, Build: cmp.Or(c.build, client.Build()), Worker: &proto.WorkerReport{Job: id, Data: c.data[id]}}
 	if c.worker.Job != id {
 		c.worker = proto.WorkerReport{Job: id}
 	}
 	worker.Worker.Outage, worker.Worker.OtherData = c.worker.Outage, c.worker.OtherData
+	worker.Worker.SameFiles = c.worker.SameFiles
 	if c.workerOrder().GetTakeSnapshot() {
 		worker.Worker.Snapshot = c.worker.Snapshot
 	}

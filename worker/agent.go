@@ -258,6 +258,7 @@ func (a *Agent) nodeReport() *proto.NodeReport {
 	defer a.mu.Unlock()
 	w := &proto.WorkerReport{Job: a.report.Job, Data: a.report.Data, Failure: a.report.Failure, Outage: a.report.Outage, Fields: a.report.Fields, Notices: a.report.Notices, StageSeconds: a.metrics.Spent()}
 	w.Snapshot, w.OtherData = a.report.Snapshot, a.report.OtherData
+	w.SameFiles = a.report.SameFiles
 	for _, l := range a.lanes {
 		w.Lanes = append(w.Lanes, &proto.LaneReport{Lane: l.Lane, Step: l.Step, LossSum: l.LossSum, Samples: l.Samples})
 	}

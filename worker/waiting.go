@@ -39,7 +39,7 @@ func (s *assignment) persist(ctx context.Context) error {
 				return nil
 			}
 		} else if err = s.openOwn(ctx, spec); err == nil {
-			a.reportOutage("", false)
+			a.reportOutage("", nil)
 			err = s.run(ctx, spec)
 		}
 		// Data that other workers have opened are sound, whatever this one finds in their place.
@@ -52,7 +52,7 @@ func (s *assignment) persist(ctx context.Context) error {
 		}
 		why := fmt.Sprintf("cannot open the data, which is tried again every %s: %v", reopenPause, err)
 		a.log.Warn(why)
-		a.reportOutage(why, errors.As(err, new(*otherData)))
+		a.reportOutage(why, err)
 		select {
 		case <-time.After(reopenPause):
 		case <-ctx.Done():
@@ -86,8 +86,11 @@ func vacant(folder string) bool {
 	return err != nil
 }
 
-func (a *Agent) reportOutage(why string, otherData bool) {
+func (a *Agent) reportOutage(why string, cause error) {
+	var other *otherData
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.report.Outage, a.report.OtherData = why, otherData
+	a.report.Outage = why
+	a.report.OtherData = errors.As(cause, &other)
+	a.report.SameFiles = other != nil && other.difference == ""
 }

@@ -197,7 +197,7 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 	silent := map[string][]string{}
 	var stranded, pending []string // claims, pods
 	var doubts []Warning
-	majority := ""
+	majority := map[string]string{} // says of a component that its majority is lost
 	for _, set := range s.Components {
 		lost := 0
 		for _, p := range s.podsOf(set) {
@@ -224,8 +224,8 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 				lost, stranded = lost+1, append(stranded, manifest.Claim(p.Metadata.Name))
 			}
 		}
-		if majority == "" && lost > 0 && 2*lost >= copies[set.Name] {
-			majority = fmt.Sprintf("%d of the %d pods of %s are lost, which can stop the job", lost, set.Want, set.Label())
+		if lost > 0 && 2*lost >= copies[set.Name] {
+			majority[set.Name] = fmt.Sprintf("%d of the %d pods of %s are lost, which can stop the job. If they come back, nothing is lost", lost, set.Want, set.Label())
 		}
 	}
 	dead := slices.Sorted(maps.Keys(silent))
@@ -238,14 +238,18 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 	if len(doubts) > 0 { // the pods that are not lost may lack a majority, so no deletion is advised
 		return append(all, doubts...), nil
 	}
-	if majority != "" {
-		return append(all, Warning{Text: majority + ". If they come back, nothing is lost. If they will not, continue from the newest checkpoint",
+	if majority["etcd"] != "" {
+		return append(all, Warning{Text: majority["etcd"] + ". If they will not, continue from the newest checkpoint",
 			Commands: []string{fmt.Sprintf("fathom recover -n %s --cluster %s", c.namespace, name)}}), nil
 	}
 	if automatic, err := c.replacesLostNodes(ctx, name); err != nil || automatic {
 		return append(all, Warning{Text: "the coordinators replace these pods by themselves, which takes about ten minutes"}), err
 	}
-	remedy := Warning{Text: "the other replicas have all data. If the node will not come back, have its pods made again elsewhere (launch --replace-lost-nodes automates this)"}
+	data := "the other replicas have all data"
+	if majority["ps"] != "" {
+		data = majority["ps"] + ". With new pods, the job repeats its steps since the newest checkpoint"
+	}
+	remedy := Warning{Text: data + ". If the node will not come back, have its pods made again elsewhere (launch --replace-lost-nodes automates this)"}
 	if len(stranded) > 0 {
 		remedy.Commands = []string{c.deleteClaims(stranded...)}
 	}

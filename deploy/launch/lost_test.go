@@ -106,13 +106,11 @@ func TestALostNodeIsNamedWithWhatToDo(t *testing.T) {
 	}
 }
 
-func TestTheOnlyCopyOfAShardIsNeverAdvisedAway(t *testing.T) {
+func TestTheAdviceOnTheOnlyCopyOfAShardSaysWhatItCosts(t *testing.T) {
 	s, c := connect(t)
 	launched(t, c, rendered(t, manifest.Options{}, "spec.cluster.replicas=1"), false)
 	silence(s, "n2", false, "ps-2")
-	if got := warnings(t, c); strings.Contains(got, "delete pvc") || !strings.Contains(got, "If they come back, nothing is lost") {
-		t.Error(got)
-	}
+	wantText(t, warnings(t, c), "If they come back, nothing is lost", "repeats its steps since the newest checkpoint", "delete pvc")
 }
 
 func TestTenderClearsAwayOnlyWhatCanBeSpared(t *testing.T) {
@@ -188,7 +186,7 @@ func TestANodeThatFellSilentIsKnownToBeLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	tie(s, "ps-1", busy)
-	wantText(t, warnings(t, c), "pod quickstart-ps-1 cannot be scheduled where its volume is", "fathom recover")
+	wantText(t, warnings(t, c), "pod quickstart-ps-1 cannot be scheduled where its volume is", "kubectl delete pvc")
 }
 
 func TestRecoveryEndsTheOldEtcdBeforeNewCoordinatorsStart(t *testing.T) {

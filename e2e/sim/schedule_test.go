@@ -154,6 +154,8 @@ func (c *cluster) inject(f fault) (undo func()) {
 			}
 			c.start(n)
 		}
+	case "majority lost":
+		c.loseMajority(rng)
 	case "reshard":
 		c.reshard(rng)
 	case "checkpoint":

@@ -16,7 +16,7 @@ var faults = map[string]struct {
 	what string
 	has  int
 }{
-	"K": {"processes that are killed", 24},
+	"K": {"processes that are killed", 25},
 	"Z": {"processes that stand still (SIGSTOP)", 8},
 	"N": {"network", 19},
 	"D": {"disks", 24},

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
@@ -146,7 +147,17 @@ func (j *Job) render(p planner, launched *job.Job, hasVolumes bool) (r launch.Re
 	if r.Objects, err = manifest.Render(launched, r.Options); err != nil {
 		return r, fault.Input(err)
 	}
-	return r, nil
+	return r, canStart(launched, r.Options)
+}
+
+// canStart refuses a job that its coordinators would refuse for want of a place for checkpoints.
+func canStart(j *job.Job, o manifest.Options) error {
+	patched := strings.Contains(fmt.Sprint(o.Patches), "--checkpoint-dir")
+	hasPlace := o.OnePod || o.Standing || o.Follow != nil || o.Publish.Models != "" || patched
+	if setting, otherwise := j.LacksCheckpointDir(); setting != "" && !hasPlace {
+		return fault.Input(fmt.Errorf("%s needs a place for checkpoints: add --publish URL, or set spec.checkpoint.dir to the URL of a bucket%s", setting, otherwise))
+	}
+	return nil
 }
 
 // Secrets lists the certificates that the job's pods need.

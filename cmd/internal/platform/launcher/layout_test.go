@@ -54,3 +54,18 @@ func TestOnlyASmallJobGetsOnePod(t *testing.T) {
 		}
 	}
 }
+
+func TestAJobThatCannotStartIsNotRendered(t *testing.T) {
+	const file = "{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: clicks}, spec: {" +
+		"data: {format: csv, root: 's3://data', train: [a.csv], fields: [{name: user}]}, model: {name: fm}, checkpoint: {at_end: true}}}"
+	for publish, refused := range map[string]bool{"": true, "s3://models": false} {
+		j, err := Request{File: "job.yaml", Text: []byte(file), Launch: job.Launch{Image: "fathom:v1", Publish: publish, Rows: 1000}}.Resolve()
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = j.Render("ml")
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "spec.checkpoint.at_end needs a place for checkpoints") {
+			t.Errorf("with the store %q: %v", publish, err)
+		}
+	}
+}

@@ -55,8 +55,8 @@ func (p *pass) watch(ctx context.Context) error {
 		} else if current, err = control.Status(ctx, p.name); err == nil {
 			err = p.watchJob(current)
 		}
-		// The shards of a job that starts have no leaders yet.
-		if err == nil && !state.Ready && current.GetPhase() != proto.Phase_PHASE_STARTING {
+		// Coordinators that may replace pods mend lost shards themselves. The shards of a job that starts have no leaders yet.
+		if err == nil && !state.Ready && !p.job.Launch.ReplaceLostNodes && current.GetPhase() != proto.Phase_PHASE_STARTING {
 			led, err = launch.ShardsLed(ctx, control)
 		}
 		return err
