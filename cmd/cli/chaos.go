@@ -36,7 +36,8 @@ func (a *app) newChaos() *cobra.Command {
 
 The job is trained twice on this machine: once undisturbed, unless you give its hash,
 and once with faults. Processes of every kind are killed (SIGKILL) or paused
-(SIGSTOP), sometimes all at once. The seed determines the faults.
+(SIGSTOP), sometimes all at once. Among ten faults or more, one also erases the disks
+of most parameter servers. The seed determines the faults.
 
 At the end, a table shows how long each fault paused training (less than 0.2s counts
 as no pause), and whether the two models are bit-identical. If they are not, the exit

@@ -111,6 +111,38 @@ func TestAJobLosesANodeAndIsServed(t *testing.T) {
 	s.wantServed(score)
 }
 
+// apartFromServers keeps all pods but the servers on the node that is filled in.
+const apartFromServers = `---
+kind: Pod
+roles: [etcd, coordinator, worker]
+spec:
+  nodeSelector: {kubernetes.io/hostname: %s}
+`
+
+// TestAJobOutlivesMostOfItsServers: two of three servers are lost with their nodes and volumes, and nobody touches anything.
+func TestAJobOutlivesMostOfItsServers(t *testing.T) {
+	need(t, "FATHOM_TEST_LOSE_NODE")
+	s := withJob(t)
+	kept := strings.TrimSpace(s.quiet(`KUBECONFIG=$ADMIN; kubectl get nodes --no-headers | awk '$2 == "Ready" && !n++ { print $1 }'`))
+	s.write("patch.yaml", impatient+fmt.Sprintf(apartFromServers, kept))
+	want := s.run(`fathom run job.yaml --set spec.train.epochs=60 --workdir local`, hash)
+
+	launch := `fathom launch job.yaml --set spec.train.epochs=60 --set spec.checkpoint.every_steps=100 --image $IMAGE $SITE --rows 1000 ` +
+		`--patch patch.yaml --replace-lost-nodes --publish "$MODELS"`
+	s.quiet(launch + " --wait ready")
+	nodes := strings.Fields(s.quiet(`kubectl get pods -l app.kubernetes.io/component=ps -o jsonpath='{range .items[*]}{.spec.nodeName}{"\n"}{end}' | sort -u | grep -vx ` + kept))
+	if len(nodes) < 2 {
+		t.Fatalf("beside %s, the servers are only on %v", kept, nodes)
+	}
+	s.await(`kubectl logs -l app.kubernetes.io/component=coordinator --tail 200`, `checkpoint is complete`)
+	s.run(`KUBECONFIG=$ADMIN; $FATHOM_TEST_LOSE_NODE ` + nodes[0] + ` & $FATHOM_TEST_LOSE_NODE ` + nodes[1] + `; wait $!`)
+	s.await(`kubectl fathom status`, `waits for shard`)
+	s.awaitText("the published result", func() string { return s.get("models/000001/result.json") }, want)
+	if result := s.get("models/000001/result.json"); !strings.Contains(result, "lost most of its replicas") {
+		t.Errorf("the result does not tell of the loss: %s", result)
+	}
+}
+
 func (s *site) deployServers(model string) {
 	s.run(`fathom manifest serve clicks -n $NS --secrets | sh`, `secret/clicks-serve-tls created`)
 	s.run(`fathom manifest serve clicks -n $NS --model '`+model+`' --image $IMAGE $SITE --cpu 100 --memory 1 | kubectl apply --server-side -f -`, `networkpolicy`, `deployment`)

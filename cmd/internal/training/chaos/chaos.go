@@ -56,6 +56,7 @@ func Run(ctx context.Context, j *job.Job, o Options) (*Report, error) {
 	}
 	fmt.Fprintf(o.Log, "%s: trains with %d faults of seed %d\n", r.Job, o.Faults, o.Seed)
 	m := &Maker{plan: draw(o.Seed, o.Faults, o.Leaders || o.Hang > 0, j.Spec.Cluster), told: func(f Outcome) { fmt.Fprintf(o.Log, "  %s\n", f) }}
+	m.dir = filepath.Join(o.Dir, Disturbed)
 	if o.Slow != "" {
 		m.slow = &Slowed{Process: o.Slow, Speed: o.Speed}
 		r.Slowed = m.slow

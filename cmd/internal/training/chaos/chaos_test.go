@@ -22,7 +22,7 @@ import (
 )
 
 func TestFaultsAreAFunctionOfTheSeed(t *testing.T) {
-	j := job.Cluster{Workers: 2, PS: 3}
+	j := job.Cluster{Workers: 2, PS: 3, Replicas: 3}
 	a, b, other := draw(4, 200, false, j), draw(4, 200, false, j), draw(5, 200, false, j)
 	if !reflect.DeepEqual(a, b) || reflect.DeepEqual(a, other) {
 		t.Error("the same seed must give the same faults, another seed others")
@@ -42,7 +42,7 @@ func TestFaultsAreAFunctionOfTheSeed(t *testing.T) {
 			t.Errorf("a fault of leaders only is %s", f)
 		}
 	}
-	for _, want := range []string{"etcd", "coordinator", "ps-0", "ps-1", "ps-2", "worker-0", "worker-1", string(kindKill), string(kindStop), string(kindLeader)} {
+	for _, want := range []string{"etcd", "coordinator", "ps-0", "ps-1", "ps-2", "worker-0", "worker-1", string(kindKill), string(kindStop), string(kindLeader), string(kindErase)} {
 		if !seen[want] {
 			t.Errorf("200 faults never name %q", want)
 		}

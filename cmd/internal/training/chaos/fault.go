@@ -27,7 +27,11 @@ const (
 	kindKill   faultKind = "kill -9"
 	kindStop   faultKind = "stop"
 	kindLeader faultKind = "kill -9 the leader of shard 0"
+	kindErase  faultKind = "erase the disks of"
 )
+
+// faultsPerErasure is how many faults a plan needs to have one of kindErase, which costs more time than all others.
+const faultsPerErasure = 10
 
 // String names the fault as the table shows it.
 func (f fault) String() string {
@@ -75,6 +79,11 @@ func draw(seed uint64, n int, leaders bool, c job.Cluster) []fault {
 			f.kind, f.names = kindStop, one(plan.Roles()[rng.IntN(len(plan.Roles()))])
 		}
 		faults[i] = f
+	}
+	if n >= faultsPerErasure && !leaders { // early, because without a checkpoint the job begins again
+		erased := &faults[n/5]
+		erased.kind = kindErase
+		erased.names = byRole[plan.PS][:c.PS-(c.Replicas-1)/2] // most replicas of every shard
 	}
 	return faults
 }

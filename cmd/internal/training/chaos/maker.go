@@ -2,7 +2,9 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +13,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/fathom-train/fathom/deploy/local"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
 )
@@ -56,6 +59,7 @@ type Maker struct {
 	plan []fault
 	told func(Outcome)
 	slow *Slowed // may be nil
+	dir  string  // the cluster's working directory
 
 	cluster Cluster
 	self    *identity.Source
@@ -155,13 +159,18 @@ func (m *Maker) make(ctx context.Context, f fault, at shardStep) Outcome {
 			defer m.slow.stopped.Unlock()
 		}
 	}
+	if f.kind == kindErase {
+		if err := m.erase(names); err != nil {
+			o.Fault += ", in part: " + err.Error()
+		}
+	}
 	missing := 0
 	for _, n := range names {
 		if err := m.cluster.Signal(n, signal); err != nil {
 			missing++ // it is just being started again
 		}
 	}
-	if missing == len(names) {
+	if missing == len(names) && f.kind != kindErase {
 		o.Made, o.Effect = false, "not made: it was down"
 		return o
 	}
@@ -184,6 +193,17 @@ func (m *Maker) make(ctx context.Context, f fault, at shardStep) Outcome {
 	return o
 }
 
+// erase takes the data directories from some servers, which the caller then kills.
+func (m *Maker) erase(names []string) error {
+	var failed error
+	for _, name := range names {
+		_ = m.cluster.Signal(name, syscall.SIGSTOP) // one that is down writes nothing either
+		dir := local.DataDir(m.dir, name)
+		failed = errors.Join(failed, os.RemoveAll(dir), os.Mkdir(dir, 0o755))
+	}
+	return failed
+}
+
 // watch follows the steps after a fault: what was under way may still be
 // completed, so training goes on once three more steps are. until is the end of
 // the fault itself.
@@ -198,6 +218,9 @@ func (m *Maker) watch(ctx context.Context, from uint64, until time.Time) (effect
 			return "training ended", 0
 		}
 		at, now := m.step(ctx), time.Now()
+		if at.version == 0 { // the job may have got new Raft groups
+			m.find(ctx)
+		}
 		if at.version > last {
 			longest = max(longest, now.Sub(lastAt))
 			last, lastAt = at.version, now
