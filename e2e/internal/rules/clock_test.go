@@ -33,6 +33,7 @@ var wallClock = map[string]string{
 	"coordinator/decide.go":              "ended, shown",
 	"coordinator/queue.go":               "started, shown",
 	"coordinator/demand.go":              "when the job ended, for how long its workers' pods are kept",
+	"coordinator/lost_majority.go":       "how long lost steps took; a wrong clock changes the wait for servers, but alters no model",
 	"coordinator/leader.go":              "when the phase began, shown",
 	"coordinator/node_orders.go":         "which job ended last, shown; whether the phase began under another leader, who waits a moment for its workers then",
 	"coordinator/checkpoint_position.go": "when the phase began, shown",

@@ -13,7 +13,7 @@ var unfenced = map[string]string{
 	"ps/internal/machine":                     "the kernel's files",
 	"ps/newfile":                              "it only creates files, in folders that its callers have checked",
 	"ps/bucket/fence.go":                      "the fence itself",
-	"ps/checkpoint/directory.go":              "a folder is opened to sync it",
+	"ps/internal/durable":                     "a folder is opened to sync it",
 	"ps/checkpoint/lock.go":                   "the folder has been checked, and no link is followed",
 	"ps/export/write.go":                      "a folder is opened to sync it",
 	"coordinator/store":                       "etcd's own certificates",

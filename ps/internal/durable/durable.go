@@ -12,8 +12,8 @@ import (
 
 // Tests replace these calls to record their order.
 var (
-	fsync  = (*os.File).Sync
-	rename = os.Rename
+	Fsync  = (*os.File).Sync
+	Rename = os.Rename
 )
 
 // Publish syncs and closes a finished file or directory, and then moves it to a path. If around is not nil, it is given the
@@ -27,7 +27,7 @@ func Publish(f *os.File, path string, around func(rename func() error) error) er
 
 // Move is the second half of Publish. It is enough for a symbolic link, which has no content to sync.
 func Move(from, path string, around func(rename func() error) error) (err error) {
-	move := func() error { return rename(from, path) }
+	move := func() error { return Rename(from, path) }
 	if around == nil {
 		err = move()
 	} else {
@@ -41,7 +41,7 @@ func Move(from, path string, around func(rename func() error) error) (err error)
 
 // Sync writes a file, or the entries of a directory, to the disk.
 func Sync(f *os.File) error {
-	err := fsync(f)
+	err := Fsync(f)
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
 		// Network and FUSE volumes may have no way to sync a directory.
 		if info, statErr := f.Stat(); statErr == nil && info.IsDir() {

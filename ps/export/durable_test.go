@@ -1,4 +1,4 @@
-package durable_test
+package export_test
 
 import (
 	"context"
@@ -19,6 +19,16 @@ import (
 	"github.com/fathom-train/fathom/shard"
 )
 
+// replaceCalls stands in for the system's calls until a test ends.
+func replaceCalls(t *testing.T, sync func(*os.File) error, rename func(from, to string) error) {
+	durable.Fsync = sync
+	durable.Rename = rename
+	t.Cleanup(func() {
+		durable.Fsync = (*os.File).Sync
+		durable.Rename = os.Rename
+	})
+}
+
 // record returns the list of the syncs and renamings below a root. A sync must find its file at the size that it ends with.
 func record(t *testing.T, root string) *[]string {
 	var calls []string
@@ -30,7 +40,7 @@ func record(t *testing.T, root string) *[]string {
 		}
 		return temporary.ReplaceAllString(below, "TEMPORARY")
 	}
-	durable.Replace(t, func(f *os.File) error {
+	replaceCalls(t, func(f *os.File) error {
 		info, err := f.Stat()
 		if err != nil {
 			return err
@@ -117,7 +127,7 @@ func TestFilesAreSyncedBeforeTheyGetTheirNameAndTheirDirectoryAfterwards(t *test
 }
 
 func TestOnlyADirectoryMayRefuseToBeSynced(t *testing.T) {
-	durable.Replace(t, func(*os.File) error { return syscall.EINVAL }, os.Rename)
+	replaceCalls(t, func(*os.File) error { return syscall.EINVAL }, os.Rename)
 	dir := filepath.Join(t.TempDir(), "a")
 	if err := durable.MakeDirs(dir); err != nil {
 		t.Fatal(err)
