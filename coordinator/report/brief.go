@@ -75,30 +75,32 @@ func (r *Result) briefLines() []string {
 	if len(r.Restarts) > 0 {
 		lines = append(lines, usageLines(nil, r.Restarts)[1:]...)
 	}
-	if line := r.budgetLine(); line != "" {
-		lines = append(lines, line)
-	}
+	lines = append(lines, r.savingLines()...)
 	if r.Budget != nil && r.Budget.Chose {
 		lines = append(lines, "         "+choseCaveat)
 	}
 	return append(lines, "model    "+r.ModelHash)
 }
 
-// budgetLine says what the exported model has saved, and what it has lost. It is empty without a budget.
-func (r *Result) budgetLine() string {
+// savingLines say what the exported model has saved and lost, and compared with what. There are none without a serving budget.
+func (r *Result) savingLines() []string {
 	f := r.Frontier
 	if f == nil || f.Chosen == 0 || r.Artifact == nil {
-		return ""
+		return nil
 	}
 	if f.Chosen == 1 {
-		return "budget   no smaller model is known to be as good as the full one"
+		return []string{"budget   no smaller model is known to be as good as the full one"}
 	}
 	s := f.Points[f.Chosen-1].Score
 	saved := fmt.Sprintf("%.1f times smaller", float64(f.Points[0].Bytes)/float64(r.Artifact.Bytes))
 	if removed := f.Points[0].FieldCount - f.Points[f.Chosen-1].FieldCount; removed > 0 {
 		saved += fmt.Sprintf(", %d of %d fields removed", removed, f.Points[0].FieldCount)
 	}
-	return fmt.Sprintf("budget   %s, %s %s %+.4f", saved, s.Split, MetricTitle(s.Metric), s.Difference)
+	compared := "compared with the full model of this run"
+	if r.Evicted > 0 {
+		compared += ", which had lost rows already"
+	}
+	return []string{fmt.Sprintf("budget   %s, %s %s %+.4f", saved, s.Split, MetricTitle(s.Metric), s.Difference), "         " + compared}
 }
 
 // exportedLines give the size and the place of a model, if it was exported.

@@ -52,6 +52,8 @@ type Result struct {
 	Tables []Table `json:"tables"`
 	// IDs are there for tables whose rows come and go.
 	IDs []IDCount `json:"ids,omitempty"`
+	// Evicted counts the rows that the training budget had no room for, and those that have expired beside them.
+	Evicted uint64 `json:"evicted_rows,omitempty"`
 	// SamplesPerSecond is over the whole training, evaluations left out.
 	SamplesPerSecond float64            `json:"samples_per_second"`
 	WallSeconds      float64            `json:"wall_seconds"`
@@ -152,6 +154,11 @@ func New(s *proto.JobStatus) (*Result, error) {
 	r.addScores(s.GetScores(), s.GetStage(), j.Spec.Train.RestoreBest)
 	r.Notices = NoticesOf(s)
 	r.addDivergence(j, s.GetSplits())
+	for _, t := range s.GetTables() {
+		r.Tables = append(r.Tables, Table{t.GetName(), t.GetRows(), t.GetParameters(), t.GetBytes(), t.GetStateBytes()})
+	}
+	r.IDs = idsOf(s)
+	r.addEvictions(j)
 	if r.Recommender, err = RecommenderOf(s); err != nil {
 		return nil, err
 	} else if r.Recommender != nil {
@@ -175,10 +182,6 @@ func New(s *proto.JobStatus) (*Result, error) {
 			return nil, fmt.Errorf("frontier of job %s from the coordinator: %w", s.GetJob(), err)
 		}
 	}
-	for _, t := range s.GetTables() {
-		r.Tables = append(r.Tables, Table{t.GetName(), t.GetRows(), t.GetParameters(), t.GetBytes(), t.GetStateBytes()})
-	}
-	r.IDs = idsOf(s)
 	for _, u := range s.GetUsage() {
 		r.CPUSeconds[u.GetRole()] = show.Finite(u.GetCpuSeconds())
 		r.Processes[u.GetRole()] = int(u.GetProcesses())

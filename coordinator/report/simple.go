@@ -61,11 +61,17 @@ func (r *Result) addConstant() {
 	if len(worse) > 0 {
 		c := r.Compared[worse[len(worse)-1]]
 		r.Warnings = append(r.Warnings, fmt.Sprintf("on %s the model is worse than the base rate: log loss %.4f; %.4f for the constant baseline; %s, and check the fields with fathom data inspect",
-			strings.Join(worse, " and "), c.Model.LogLoss, c.Constant.LogLoss, tuneRemedy))
+			strings.Join(worse, " and "), c.Model.LogLoss, c.Constant.LogLoss, r.remedy()))
 	}
 }
 
-const tuneRemedy = "look for better settings with fathom tune"
+// remedy says what to try first if the model loses to a baseline. No tuning brings evicted rows back.
+func (r *Result) remedy() string {
+	if r.Evicted > 0 {
+		return "raise the training budget"
+	}
+	return "look for better settings with fathom tune"
+}
 
 // By so much the linear baseline must be ahead to be warned of: in AUC, or as a share of the log loss.
 const aucAhead, lossAhead = 0.0005, 0.002
@@ -97,7 +103,7 @@ func (r *Result) AddLinear(l Linear, compared map[string]Comparison, model strin
 	if len(splits) > 1 {
 		figures += " on " + splits[len(splits)-1]
 	}
-	remedy := tuneRemedy
+	remedy := r.remedy()
 	if model != "lr" {
 		remedy += ", or set spec.model.name: lr"
 	}
