@@ -98,13 +98,16 @@ func (c *checker) ranges(file any) {
 			return
 		}
 		var x float64
+		least, most := r.min, r.max
 		switch v.Kind() {
-		case reflect.Float32, reflect.Float64:
+		case reflect.Float32: // the bounds are rounded as the setting was, so that it may be equal to them
+			x, least, most = v.Float(), float64(float32(least)), float64(float32(most))
+		case reflect.Float64:
 			x = v.Float()
 		default:
 			x = float64(v.Int())
 		}
-		if !(x >= r.min && x <= r.max) { // also refuses NaN
+		if !(x >= least && x <= most) { // also refuses NaN
 			c.fault(path, "%v is not in [%v, %v]", v.Interface(), number(r.min), number(r.max))
 		}
 	})
