@@ -112,7 +112,7 @@ func (c *changes) fieldList(old, now []Field) {
 			continue
 		}
 		if i := slices.IndexFunc(gone, func(was Field) bool {
-			return was.Column == f.Column && was.Part == f.Part && slices.Equal(was.Cross, f.Cross)
+			return was.Column == f.Column && was.Part == f.Part && was.Until == f.Until && slices.Equal(was.Cross, f.Cross)
 		}); i >= 0 {
 			c.add(fmt.Sprintf("field %s is renamed to %s", gone[i].Name, f.Name),
 				"embeddings are stored under the field's name, so all its values are new to the model; to keep them, keep the name and set column")

@@ -114,7 +114,7 @@ func (d Data) identityParts() []string {
 		if f.Type == TypeText {
 			f.Transform = TypeText
 		}
-		parts = append(parts, strings.Join([]string{f.KeyName(), f.Transform, f.Part, f.Separator, f.Key, f.Weights}, "\x00"))
+		parts = append(parts, strings.Join([]string{f.KeyName(), f.Transform, f.Part, f.Until, f.Separator, f.Key, f.Weights}, "\x00"))
 	}
 	slices.Sort(parts)
 	return parts

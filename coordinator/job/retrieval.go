@@ -62,6 +62,7 @@ func (d Data) TowerColumns(item bool) (columns []string) {
 	for _, f := range d.Fields {
 		if f.ScoringValue == "" {
 			add(f.Name, f.Column)
+			add(f.Name, f.Until)
 		}
 	}
 	for _, in := range d.Dense {

@@ -164,6 +164,7 @@ var settings = map[string]setting{
 	"spec.data.fields[].transform":            {effect: otherValues},
 	"spec.data.fields[].transform_by_default": {writer: byFathom, digest: neverCounts},
 	"spec.data.fields[].type":                 {effect: otherValues},
+	"spec.data.fields[].until":                {effect: otherValues},
 	"spec.data.fields[].unused":               {effect: otherNetwork},
 	"spec.data.fields[].vectors":              {effect: compared},
 	"spec.data.fields[].vectors.digest":       {writer: byEither, effect: compared},

@@ -51,8 +51,10 @@ func (j *Job) withoutUnused(keepIdentity bool) *Job {
 	without := func(names []string) []string { return slices.DeleteFunc(slices.Clone(names), gone) }
 	d.Logged = slices.Clone(d.Logged)
 	for _, f := range d.Fields {
-		if c := (LoggedColumn{f.Column, f.Separator}); gone(f.Name) && !f.Crossed() && !slices.Contains(d.Logged, c) {
-			d.Logged = append(d.Logged, c)
+		for _, column := range f.Columns() {
+			if c := (LoggedColumn{column, f.Separator}); gone(f.Name) && !slices.Contains(d.Logged, c) {
+				d.Logged = append(d.Logged, c)
+			}
 		}
 	}
 	d.Fields = slices.DeleteFunc(d.Fields, func(f Field) bool { return gone(f.Name) })

@@ -212,7 +212,9 @@ type Field struct {
 	Deviation float32 `json:"deviation,omitempty"`
 	// Part makes a category of one part of a timestamp: one of TimeParts.
 	Part string `json:"part,omitempty"`
-	// TimeFormat says that the numbers in the column of a part are digits of a date: one of TimeFormats.
+	// Until names a second column of times. The number of the field is then an age: the seconds from its own column to that one.
+	Until string `json:"until,omitempty"`
+	// TimeFormat says that the numbers in the columns of a part or an age are digits of a date: one of TimeFormats.
 	TimeFormat string `json:"time_format,omitempty"`
 	// Cross names the fields whose combination is this field's value. Such a field reads no column.
 	Cross []string `json:"cross,omitempty"`

@@ -65,7 +65,9 @@ var transformRules = map[string]rule{
 		byDefault("the standard deviation of the training split"),
 	"spec.data.fields[].part": means("Reads the column as a timestamp and uses [one part of it](features.md#parts-of-a-timestamp), in UTC, as a category.").
 		of(append([]string{""}, TimeParts()...)...).byDefault("none: the whole value"),
-	"spec.data.fields[].time_format": means("How the digits of a number such as 20260408 make up the time of a field with `part`.").
+	"spec.data.fields[].until": means("A second column of times. The number of this numeric field is then [an age](features.md#ages): the seconds from its own column to that one.").
+		byDefault("none: the number in the column"),
+	"spec.data.fields[].time_format": means("How the digits of a number such as 20260408 make up the time of a field with `part` or `until`.").
 		of(append([]string{""}, TimeFormats()...)...).byDefault("numbers count seconds, milliseconds, microseconds or nanoseconds since 1970"),
 	"spec.data.fields[].cross": means("The names of 2 to 4 other fields. Each combination of their values is one value of this [cross](features.md#crosses), which reads no column. With `statistic`, one name is enough.").
 		byDefault("none"),
@@ -104,8 +106,8 @@ func (c *checker) transform(path string, f Field) {
 	if f.Part != "" && (f.Type != "categorical" || f.Separator != "" || f.Vectors != nil) {
 		c.fault(path+".part", "a part of a timestamp is one category: remove type, separator and vectors")
 	}
-	if f.TimeFormat != "" && f.Part == "" {
-		c.fault(path+".time_format", "only a field with part has a time_format")
+	if f.TimeFormat != "" && f.Part+f.Until == "" {
+		c.fault(path+".time_format", "only a field with part or until has a time_format")
 	}
 	if f.Statistic != "" && f.Type != "categorical" {
 		c.fault(path+".statistic", "statistics are those of categories: remove type, or name a quantile field in cross")

@@ -28,6 +28,9 @@ func TestWrongTransformsAreRefused(t *testing.T) {
 		"[0].bins=4":                   "only a cross and a field with transform: quantile",
 		"[0].edges=[1]":                "only a field with transform: quantile",
 		"[0].time_format=yyyymmdd":     "only a field with part",
+		"[0].until=time":               "add type: numeric",
+		"[1].until=age":                "the age is always 0",
+		"[1].until=label":              "is the label",
 		"[1].edges=[1, 1.00000001]":    "each larger than the one before",
 		"[1].mean=3":                   "only a field with transform: standard",
 		"[1].min_count=3":              "always keep their rows",
@@ -84,6 +87,15 @@ func TestBinsKeepTheirRows(t *testing.T) {
 	for _, table := range plan.Tables {
 		if bins := slices.Contains(table.Fields, 1); table.ComesAndGoes() == bins {
 			t.Errorf("table %s has min_count %d and expire_steps %d", table.Name, table.MinCount, table.ExpireSteps)
+		}
+	}
+}
+
+func TestAFloat32SettingMayBeAtItsBound(t *testing.T) {
+	for factor, valid := range map[string]bool{"0.0001": true, "10": true, "0.00009999": false} {
+		_, err := withTransforms("spec.data.holdout={valid: 0.1}", "spec.train.final_stage.learning_rate_factor="+factor)
+		if (err == nil) != valid {
+			t.Errorf("%s: %v", factor, err)
 		}
 	}
 }

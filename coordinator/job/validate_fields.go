@@ -46,6 +46,9 @@ func (c *checker) fields(d *Data) {
 		if f.ScoringValue != "" {
 			c.scoringValue(path, d, f)
 		}
+		if f.Until != "" {
+			c.age(path+".until", d, f)
+		}
 	}
 	for i, f := range d.Fields {
 		if f.Share != "" {

@@ -53,7 +53,7 @@ func onnxScores(t *testing.T, model string, records []map[string]any, args ...st
 			x.Shape[1] = listLength
 		}
 		for _, r := range records {
-			if port.Type == graph.Float64 { // the time of a part
+			if port.Type == graph.Float64 { // the time of a part or an age
 				when, err := time.Parse(time.RFC3339, fmt.Sprint(r[string(port.Name)]))
 				if err != nil {
 					t.Fatal(err)

@@ -80,9 +80,14 @@ func TestOneRecordOneScore(t *testing.T) {
 	})
 }
 
-// inputsOf lists the fields of a job, and its dense inputs as if they were fields.
+// inputsOf lists the fields of a job, and its dense inputs and the second times of its ages as if they were fields.
 func inputsOf(j *drawn.Job) []job.Field {
-	all := j.Parsed.Spec.Data.ResolvedFields()
+	all := slices.Clone(j.Parsed.Spec.Data.ResolvedFields())
+	for _, f := range all {
+		if f.Until != "" {
+			all = append(all, job.Field{Name: f.Name + ".until", Column: f.Until})
+		}
+	}
 	for _, in := range j.Parsed.Spec.Data.Dense {
 		all = append(all, job.Field{Name: in.Name, Column: in.Column})
 	}
@@ -96,7 +101,8 @@ const onnxRecords = 40
 var columnTypes = map[string]arrow.DataType{
 	"tags": arrow.ListOf(arrow.BinaryTypes.String), "seen": arrow.ListOf(arrow.BinaryTypes.String),
 	"price": arrow.PrimitiveTypes.Float64, "age": arrow.PrimitiveTypes.Float32, "tier": arrow.PrimitiveTypes.Float32,
-	"slot": arrow.FixedWidthTypes.Timestamp_ms, "member": arrow.FixedWidthTypes.Boolean, "look": arrow.ListOf(arrow.PrimitiveTypes.Float32),
+	"slot": arrow.FixedWidthTypes.Timestamp_ms, "shown": arrow.FixedWidthTypes.Timestamp_us,
+	"member": arrow.FixedWidthTypes.Boolean, "look": arrow.ListOf(arrow.PrimitiveTypes.Float32),
 }
 
 // typedRecords reads a drawn file without its first label, as a client would have the records.

@@ -84,7 +84,7 @@ func (p *Split) Drift(d job.Data, sample []*Batch) (all []Notice) {
 		}
 	}
 	for _, c := range NumberChecks(d, nil) {
-		if c.misfit != nil {
+		if c.misfit != nil && !c.grows {
 			check(c.called, c.misfit, c.remedy, c.numberOf)
 		}
 	}

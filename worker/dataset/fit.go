@@ -1,7 +1,6 @@
 package dataset
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 
@@ -29,7 +28,7 @@ func Fit(ctx context.Context, d job.Data) (job.Data, error) {
 
 func fieldColumns(d job.Data) (columns []string) {
 	for _, f := range d.Fields {
-		columns = append(columns, cmp.Or(f.Column, f.Name))
+		columns = append(columns, f.Columns()...)
 	}
 	return columns
 }

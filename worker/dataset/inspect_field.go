@@ -73,7 +73,9 @@ func (t *fieldStats) add(f *schema.Field, s *schema.Schema, c *encode.Column, ba
 				t.values++
 			}
 		}
-		if f.Numeric {
+		if f.Until != nil {
+			t.age(f, c, r)
+		} else if f.Numeric {
 			t.number(f, a, r)
 		}
 	}
@@ -86,6 +88,8 @@ func valueName(f *schema.Field, k shard.Key, texts []string, i int, dateOrder st
 	case k == f.Hash.Missing() || i >= len(texts):
 		return missingValue
 	case k == f.Hash.Value():
+		return inspectNotText
+	case f.Until != nil: // no text has its bucket
 		return inspectNotText
 	case f.Part != "":
 		return PartText(job.Field{Part: f.Part, TimeFormat: f.TimeFormat}, texts[i], dateOrder)
@@ -120,9 +124,19 @@ func (t *fieldStats) number(f *schema.Field, a arrow.Array, r int) {
 		return
 	}
 	v, err := decimal.Parse(texts[0], 64)
-	if err != nil || math.IsNaN(v) {
-		return
+	if err == nil && !math.IsNaN(v) {
+		t.count(v)
 	}
+}
+
+// age takes in the seconds of a field with Until. No column has them, so they are known only before a transform.
+func (t *fieldStats) age(f *schema.Field, c *encode.Column, r int) {
+	if c.Keys[r] == f.Hash.Value() && f.Transform != schema.TransformLog {
+		t.count(float64(c.Weights[r]))
+	}
+}
+
+func (t *fieldStats) count(v float64) {
 	t.min, t.max = min(t.min, v), max(t.max, v)
 	t.sum += v
 	t.numbers++

@@ -35,19 +35,19 @@ func NumberChecks(d job.Data, missing map[string]float64) (all []NumberCheck) {
 	const rescale = "set mean and deviation in the job, or train from scratch"
 	time := (&job.Job{Spec: job.Spec{Data: d}}).TimeColumn()
 	for i, f := range slices.DeleteFunc(slices.Clone(d.Fields), job.Field.Crossed) {
-		f.Clock = f.Clock || f.Part == "" && cmp.Or(f.Column, f.Name) == time
+		f.Clock = f.Clock || f.Part+f.Until == "" && cmp.Or(f.Column, f.Name) == time
 		if f.Type != "numeric" || f.Sequence != "" || f.Clock && f.Unused {
 			continue
 		}
 		c := NumberCheck{Name: f.Name, called: "field " + f.Name, remedy: rescale, missing: 1, field: i, absent: shard.NewHasher(f.KeyName()).Missing()}
-		c.grows = f.Clock || spelling.Parse(f.Forms).Dated()
+		c.grows = f.Until == "" && (f.Clock || spelling.Parse(f.Forms).Dated())
 		if share, known := missing[f.Name]; known && f.ScoringValue == "" && !f.Unused {
 			c.missing = share
 		}
 		c.zeroIsRare = f.ScoringValue == "" && !f.Unused && (2*len(f.Edges) > f.Bins && f.Bins > 0 || zeroIsRare(f.Mean, f.Deviation))
 		if len(f.Edges) > 0 && !f.Clock { // every new day lies beyond the clock's edges
 			c.misfit = binMisfit(f)
-			c.remedy = "change bins to fit the edges again, or train from scratch (a time or a counter outgrows any bins)"
+			c.remedy = "change bins to fit the edges again, or train from scratch (a counter outgrows any bins, and so does a time without until)"
 		} else if f.Deviation != 0 {
 			c.misfit = scaleMisfit(f.Mean, f.Deviation)
 		}

@@ -48,6 +48,7 @@ func (v *Values) Total(n int) (total int) {
 // Take overwrites r with n records. A column with one record counts for all of them, and one
 // without any is missing.
 func (v *Values) Take(r *Records, n int) {
+	v.takeAges()
 	for _, f := range v.fixed {
 		if c := &v.e.Cols[f.field]; c.Rows() == 0 {
 			c.One(f.key, f.weight)

@@ -26,7 +26,7 @@ type hints struct {
 	Lists map[string]string
 	// Missing has those of schema.Missing that occur.
 	Missing map[string]bool
-	// Digits has, by the name of a part without a time_format, those of job.TimeFormats that all values so far would fit.
+	// Digits has, by the name of a part or an age without a time_format, those of job.TimeFormats that all values so far would fit.
 	Digits map[string][]string
 	// Notices has the first one about each field, and the first one about none.
 	Notices []Notice
@@ -48,7 +48,7 @@ func (h *hints) take(e *encode.Encoder, r *cells.Records) {
 			continue
 		}
 		a := cells.Entries(r.Rec.Column(1 + f.Col))
-		if f.Part != "" && f.TimeFormat == "" {
+		if f.ReadsTimes() && f.TimeFormat == "" {
 			found.noteDigits(s, f.Name, a)
 		}
 		at := cells.TextOf(a)
@@ -128,7 +128,7 @@ func (h *hints) add(later hints) {
 func (s *Set) hintNotices() []Notice {
 	all := slices.Clone(s.found.Hints.Notices)
 	for i, f := range s.schema.Fields {
-		if met := s.vocabulary.fields[i].forms; met.Has(spelling.Days) && len(f.Forms) == 0 && (met.Dated() || f.Part != "" && !met.Has(spelling.Text)) {
+		if met := s.vocabulary.fields[i].forms; met.Has(spelling.Days) && len(f.Forms) == 0 && (met.Dated() || f.ReadsTimes() && !met.Has(spelling.Text)) {
 			all = append(all, Notice{Field: f.Name, Text: "it has numbers that look like a spreadsheet's day numbers, but are read as seconds of 1 January 1970: " +
 				spelling.DaysRemedy + " (or set forms: text if they are seconds)"})
 		}
@@ -156,6 +156,8 @@ func (s *Set) settingNotices() (all []Notice) {
 		case f.records == 0 || s.teacher != nil:
 		case f.missing == f.records && f.Key != "":
 			note("no training record has the key %q in column %q: check the key, or remove the field", f.Key, f.Column)
+		case f.missing == f.records && f.Until != nil:
+			note("no training record has a time in both %q and %q: check these columns", f.Column, f.Until.Column)
 		case f.missing == f.records && s.schema.Tolerance == schema.AnyFormat:
 			note("no training record has a value in column %q: check the column, and remove the field only if it is gone for good", f.Column)
 		case f.missing == f.records:
@@ -173,7 +175,10 @@ func (s *Set) settingNotices() (all []Notice) {
 		if f.Hash != shard.NewHasher(f.Name) {
 			continue // it looks the values up in another field's embeddings
 		}
-		how := fieldReading{source.ColumnRead(s.format, f.Field), f.Key, f.Separator, f.Part, f.Statistic, f.Numeric, f.Words, f.Sum, f.KeepLast, int(f.Transform), f.ValuesMax}
+		how := fieldReading{source.ColumnRead(s.format, f.Field), f.Key, f.Separator, f.Part, "", f.Statistic, f.Numeric, f.Words, f.Sum, f.KeepLast, int(f.Transform), f.ValuesMax}
+		if f.Until != nil {
+			how.until = f.Until.Column
+		}
 		if other, ok := first[how]; !ok {
 			first[how] = f.Name
 		} else if how.column != f.Column {
@@ -197,7 +202,7 @@ func (s *Set) settingNotices() (all []Notice) {
 
 // fieldReading is all that decides which values a field has.
 type fieldReading struct {
-	column, key, separator, part, statistic string
-	numeric, words, sum, keepLast           bool
-	transform, valuesMax                    int
+	column, key, separator, part, until, statistic string
+	numeric, words, sum, keepLast                  bool
+	transform, valuesMax                           int
 }

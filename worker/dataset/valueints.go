@@ -11,7 +11,7 @@ import (
 // AddInts adds the values of several records, each an Int of eight bytes, little endian: what Add does
 // for each of them, in a fraction of the time.
 func (v *Values) AddInts(column int, values []byte) error {
-	slow := v.keeps(column) || v.DenseSize(column) > 0 || v.Unpacks(column)
+	slow := v.keeps(column) || v.DenseSize(column) > 0 || v.Unpacks(column) || v.ageOf(column) != ""
 	for _, i := range v.readers[column] {
 		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
 		slow = slow || f.Sequence || f.Numeric || f.Words || f.Part != "" || f.Speller != nil || len(f.Absent) > 0 || len(c.Ends) > 0 || len(c.Weights) > 0 // more than keys

@@ -46,6 +46,8 @@ func kindsOf(s *schema.Schema, sparse bool) []ColumnKind {
 			kinds[f.Col] = VectorColumn
 		} else if f.Sequence || f.Unpacks() {
 			kinds[f.Col] = ListColumn
+		} else if f.Until != nil { // a time may be a text or a number, as for a part
+			kinds[f.Col], kinds[f.Until.Col] = TextColumn, TextColumn
 		}
 	}
 	for _, in := range s.Dense {

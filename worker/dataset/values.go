@@ -24,7 +24,7 @@ type Values struct {
 	names   []string // of the columns
 	kinds   []ColumnKind
 	index   *columnIndex
-	readers [][]int // by column: the fields that read it
+	readers [][]int // by column: the fields that read it, but for the ages
 	records []int   // by column: how many it has
 	items   []shard.Key
 	derived *derive.Plan
@@ -33,7 +33,8 @@ type Values struct {
 	numbers numbers
 	fixed   fixedValues
 	dense   [][]float32 // by dense input, record after record
-	sent    *Sent       // what is kept as it was sent; nil: nothing
+	ages    []ageTimes
+	sent    *Sent // what is kept as it was sent; nil: nothing
 	logged  []job.LoggedColumn
 	unread  error
 }
@@ -82,7 +83,7 @@ func NewValues(d job.Data) (*Values, error) {
 		return nil, err
 	}
 	v := &Values{e: encode.New(s), names: s.Columns, kinds: kindsOf(s, schema.Sparse(d.Format)),
-		fields: d.ResolvedFields(), logged: d.Logged, numbers: numbersOf(d), dense: make([][]float32, len(s.Dense)),
+		fields: d.ResolvedFields(), logged: d.Logged, numbers: numbersOf(d), dense: make([][]float32, len(s.Dense)), ages: agesOf(s),
 		index: newColumnIndex(s.Columns), readers: make([][]int, len(s.Columns)), records: make([]int, len(s.Columns))}
 	if v.derived, err = derive.New(d.Fields); err != nil {
 		return nil, err
@@ -91,7 +92,7 @@ func NewValues(d job.Data) (*Values, error) {
 		return nil, err
 	}
 	for i, f := range s.Fields {
-		if !f.Unread {
+		if !f.Unread && f.Until == nil {
 			v.readers[f.Col] = append(v.readers[f.Col], i)
 		}
 	}
@@ -101,7 +102,7 @@ func NewValues(d job.Data) (*Values, error) {
 // Another returns an empty reader of the same columns, which shares all that never changes. Several goroutines may call it.
 func (v *Values) Another() *Values {
 	return &Values{e: encode.New(v.e.Schema), names: v.names, kinds: v.kinds, index: v.index, readers: v.readers, derived: v.derived, records: make([]int, len(v.records)),
-		fields: v.fields, fixed: v.fixed, logged: v.logged, numbers: v.numbers, dense: make([][]float32, len(v.dense))}
+		fields: v.fields, fixed: v.fixed, logged: v.logged, numbers: v.numbers, dense: make([][]float32, len(v.dense)), ages: agesOf(v.e.Schema)}
 }
 
 // Columns are the names of the columns; their places are what the other methods take.
@@ -115,6 +116,7 @@ func (v *Values) Reset() {
 	v.sent = nil
 	v.unread = nil
 	clear(v.records)
+	v.resetAges()
 	for i := range v.dense {
 		v.dense[i] = v.dense[i][:0]
 	}
@@ -134,6 +136,7 @@ func (v *Values) Add(column int, x Value) error {
 		v.keep(column, x)
 	}
 	v.addDense(column, x)
+	v.addTimes(column, x)
 	for _, i := range v.readers[column] {
 		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
 		switch {
@@ -177,6 +180,9 @@ func (v *Values) AddList(column int, items []Value, weights []float64) error {
 		v.e.Fault(0, 1+column, "a dense input takes a number or a list of numbers, and this is an object")
 	}
 	v.addDense(column, items...)
+	if age := v.ageOf(column); age != "" {
+		v.e.Fault(0, 1+column, "field %q takes one time, and this is a list or an object", age)
+	}
 	for _, i := range v.readers[column] {
 		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
 		if f.Sequence {
@@ -298,12 +304,8 @@ func (v *Values) number(f *schema.Field, x Value) float64 {
 
 // key is what a categorical field reads.
 func (v *Values) key(i int, f *schema.Field, x Value) (k shard.Key) {
-	switch {
-	case f.Part == "":
-	case x.kind == valueText:
-		return v.e.PartOfText(0, f, x.text)
-	default:
-		return v.e.PartOfNumber(0, f, v.number(f, x))
+	if f.Part != "" {
+		return encode.PartKey(f, v.time(f, x))
 	}
 	if f.Speller != nil && x.kind != valueText {
 		if text, ok := x.appendText(nil); ok {

@@ -563,7 +563,7 @@ spec:
                           type: string
                         time_format:
                           description: How the digits of a number such as 20260408
-                            make up the time of a field with `part`.
+                            make up the time of a field with `part` or `until`.
                           enum:
                           - yyyymmdd
                           - yyyymmddhh
@@ -599,6 +599,11 @@ spec:
                           - categorical
                           - numeric
                           - text
+                          type: string
+                        until:
+                          description: 'A second column of times. The number of this
+                            numeric field is then an age: the seconds from its own
+                            column to that one.'
                           type: string
                         unused:
                           description: Keeps the field out of the model, while crosses

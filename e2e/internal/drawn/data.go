@@ -16,10 +16,10 @@ const (
 
 const users, items = 100, 40
 
-const header = "user,item,city,tags,price,age,seen,slot,tier,member,look,bought,spent,grade,clicked\n"
+const header = "user,item,city,tags,price,age,seen,slot,shown,tier,member,look,bought,spent,grade,clicked\n"
 
 // FrequentRecord is a CSV file with one record, whose values are all frequent in TrainFile.
-const FrequentRecord = header + "u0,i0,c0,t0|t8,9.5,50,i0|i1,2026-12-01 00:30:00.000,0.90,true,0.5|1,1,9.5,a,1\n"
+const FrequentRecord = header + "u0,i0,c0,t0|t8,9.5,50,i0|i1,2026-12-01 00:30:00.000,2026-12-01 05:00:00,0.90,true,0.5|1,1,9.5,a,1\n"
 
 // Records returns a CSV file of n labeled records. The given share of its users and items is new: no
 // file of another seed has them. Some values are missing.
@@ -51,8 +51,8 @@ func Records(seed uint64, n int, fresh float64) string {
 		if clicked == 1 {
 			afterwards = fmt.Sprintf("%d,%.1f,%c", item%2, price/50*float64(item%2), "abc"[user%3])
 		}
-		fmt.Fprintf(&b, "u%d,i%d,%s,%s,%s,%s,i%d|i%d,2026-12-01 0%d:30:00.000,%d.90,%t,%.2f|1,%s,%d\n", user, item, orMissing("c%d", city), orMissing("t%d|t%d", r.IntN(8), 8+r.IntN(8)),
-			orMissing("%.1f", price), orMissing("%d", 18+r.IntN(60)), id(items), id(items), city, city, city%2 == 0, math.Sin(float64(item)), afterwards, clicked)
+		fmt.Fprintf(&b, "u%d,i%d,%s,%s,%s,%s,i%d|i%d,2026-12-01 0%d:30:00.000,2026-12-01 05:00:%02d,%d.90,%t,%.2f|1,%s,%d\n", user, item, orMissing("c%d", city), orMissing("t%d|t%d", r.IntN(8), 8+r.IntN(8)),
+			orMissing("%.1f", price), orMissing("%d", 18+r.IntN(60)), id(items), id(items), city, item%60, city, city%2 == 0, math.Sin(float64(item)), afterwards, clicked)
 	}
 	return b.String()
 }

@@ -52,7 +52,8 @@ var features = [][]choice{
 	{nil, nil, nil, {"spec.data.fields[2].statistic=target"}, {"spec.data.fields[0].statistic=count", "spec.data.fields[3].statistic=target"}},
 	{nil, // feature transforms
 		{"spec.data.fields[4].transform=standard", "spec.data.fields[2]={name: city, column: slot, part: hour}"},
-		{"spec.data.fields[4].transform=quantile", "spec.data.fields[4].bins=8"}, // few rows, for the budgets of searches
+		{"spec.data.fields[4].transform=quantile", "spec.data.fields[4].bins=8", // few rows, for the budgets of searches
+			"spec.data.fields[5]={name: age, column: slot, until: shown, type: numeric, transform: quantile, bins: 8}"},
 		{"spec.data.fields[4].transform=quantile", "spec.data.fields[4].bins=4", "spec.data.fields[5]={name: age, cross: [city, price], bins: 2}"},
 	},
 	{nil, nil, {"spec.budget.training=1MB"}, {"spec.train.state_precision=bf16"}, {"spec.train.optimizer.row_wise=true"}},

@@ -58,8 +58,8 @@ func NewDivision(column string, data job.Data) *Division {
 	d := &Division{Column: column, IDs: idName.MatchString(column), timed: timeName.MatchString(column), decimal: data.Decimal, dateOrder: data.DateOrder}
 	for _, f := range slices.Concat(data.Fields, data.Removed) {
 		switch {
-		case f.Column != column:
-		case f.Part != "" || f.Clock:
+		case !slices.Contains(f.Columns(), column):
+		case f.Part+f.Until != "" || f.Clock:
 			d.timed = true
 			d.timeFormat = cmp.Or(d.timeFormat, f.TimeFormat)
 		case f.Name == column:
@@ -74,7 +74,7 @@ func Number(text, decimal string) (float64, bool) {
 	if decimal == "," && strings.Contains(text, ",") { // the column of a numeric field has its points already
 		text, _ = dataset.DecimalPoint(text)
 	}
-	x, err := strconv.ParseFloat(text, 64)
+	x, err := dataset.ParseNumber(text)
 	return x, err == nil && !math.IsNaN(x) && !math.IsInf(x, 0)
 }
 

@@ -127,3 +127,12 @@ func TestRareLabelsAreAllDrawn(t *testing.T) {
 		t.Errorf("drawn: %v", rows)
 	}
 }
+
+func TestIdsWithUnderscoresAreNoNumbers(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]bool{"12_3": false, "0x1p4": false, "12.3": true} {
+		if _, ok := Number(text, ""); ok != want {
+			t.Errorf("%s is a number: %v", text, ok)
+		}
+	}
+}

@@ -48,9 +48,7 @@ func NewColumns(ctx context.Context, from *job.From, d job.Data) ([]string, erro
 // featureColumns returns the columns of the fields and the dense inputs.
 func featureColumns(d job.Data) (all []string) {
 	for _, f := range d.Fields {
-		if !f.Crossed() {
-			all = append(all, cmp.Or(f.Column, f.Name))
-		}
+		all = append(all, f.Columns()...)
 	}
 	for _, in := range d.Dense {
 		all = append(all, cmp.Or(in.Column, in.Name))

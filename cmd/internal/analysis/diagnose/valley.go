@@ -128,7 +128,7 @@ func (v *Valley) WriteAverage(ctx context.Context, dir string) (*export.Manifest
 func fieldsOf(j *job.Job) (all []job.Field) {
 	for _, f := range j.Spec.Data.ResolvedFields() {
 		all = append(all, job.Field{Name: f.Name, Type: f.Type, Transform: f.Transform, Pooling: f.Pooling, Share: f.Share,
-			Bins: f.Bins, Edges: f.Edges, Mean: f.Mean, Deviation: f.Deviation, Part: f.Part, Cross: f.Cross, Statistic: f.Statistic})
+			Bins: f.Bins, Edges: f.Edges, Mean: f.Mean, Deviation: f.Deviation, Part: f.Part, Until: f.Until, Cross: f.Cross, Statistic: f.Statistic})
 	}
 	return all
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/graph"
@@ -199,12 +198,15 @@ func (b *builder) each(fields []int, of func(f job.Field) graph.Value) graph.Val
 
 // numberInputs adds the inputs of numeric fields and returns them [n, fields].
 func (b *builder) numberInputs(fields []int) graph.Value {
-	return b.withMissing(b.each(fields, func(f job.Field) graph.Value {
-		if f.ScoringValue != "" {
-			return b.fixedInput(f)
+	return b.each(fields, func(f job.Field) graph.Value {
+		switch {
+		case f.Until != "":
+			return b.ageInput(f)
+		case f.ScoringValue != "":
+			return b.withMissing(b.fixedInput(f))
 		}
-		return b.Input(f.Name, graph.Float32, "n", "1")
-	}))
+		return b.withMissing(b.Input(f.Name, graph.Float32, "n", "1"))
+	})
 }
 
 // signedLog is sign(x) ln(1+|x|).
@@ -215,7 +217,7 @@ func (b *builder) signedLog(x graph.Value) graph.Value {
 // withMissing puts NaN in the place of the numbers that mean that there is none.
 func (b *builder) withMissing(x graph.Value) graph.Value {
 	for _, text := range b.job.Spec.Data.Missing {
-		if v, err := strconv.ParseFloat(text, 32); err == nil {
+		if v, err := dataset.ParseNumber(text); err == nil {
 			x = b.Do("Where", b.Do("Equal", x, b.Scalar(float32(v))), b.Scalar(float32(math.NaN())), x)
 		}
 	}

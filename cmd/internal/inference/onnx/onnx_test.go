@@ -216,8 +216,12 @@ func (m *made) inputs(t *testing.T, ports []graph.Port) map[string]graphtest.Ten
 	t.Helper()
 	in := map[string]graphtest.Tensor{}
 	for _, p := range ports {
-		f := slices.IndexFunc(m.job.Spec.Data.Fields, func(f job.Field) bool { return f.Name == string(p.Name) })
+		name, isUntil := strings.CutSuffix(string(p.Name), ".until")
+		f := slices.IndexFunc(m.job.Spec.Data.Fields, func(f job.Field) bool { return f.Name == name })
 		field := m.job.Spec.Data.Fields[f]
+		if isUntil {
+			field.Column = field.Until
+		}
 		x := graphtest.Tensor{Shape: []int{m.batch.N, 1}}
 		if p.Dims[1] != "1" {
 			x.Shape[1] = 4

@@ -1,11 +1,12 @@
 package onnx
 
 import (
-	"strconv"
+	"math"
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // Times are counted from the first day of the year 1, a Monday, so that no number is negative.
@@ -32,17 +33,31 @@ func (x whole) sub(y whole) whole           { return whole{x.b, x.b.Do("Sub", x.
 
 // partInput adds the input of a field that is a part of a time, and returns its keys [n, 1].
 func (b *builder) partInput(f job.Field) graph.Value {
+	seconds, present := b.timeInput(f.Name, f.TimeFormat)
+	keys := b.mix(b.Do("BitwiseXor", partOf(f.Part, seconds).v, b.int64(int64(hasherOf(f)))))
+	return b.Do("Where", present, keys, b.int64(missingKey(f)))
+}
+
+// ageInput adds the two inputs of a field with Until, and returns its numbers [n, 1]. They are rounded only after the subtraction.
+func (b *builder) ageInput(f job.Field) graph.Value {
+	from, hasFrom := b.timeInput(f.Name, f.TimeFormat)
+	until, hasUntil := b.timeInput(f.Name+".until", f.TimeFormat)
+	age, missing := b.cast(until.sub(from).v, graph.Float32), b.Scalar(float32(math.NaN()))
+	return b.Do("Where", hasFrom, b.Do("Where", hasUntil, age, missing), missing)
+}
+
+// timeInput adds an input of times [n, 1], and returns them with the mask of those that are not missing.
+func (b *builder) timeInput(name, format string) (seconds whole, present graph.Value) {
 	double := func(v float64) graph.Value { return graph.Numbers(b.Graph, []float64{v}) }
-	x := b.Input(f.Name, graph.Float64, "n", "1")
-	present := b.Do("Equal", x, x)
+	x := b.Input(name, graph.Float64, "n", "1")
+	present = b.Do("Equal", x, x)
 	for _, text := range b.job.Spec.Data.Missing {
-		if v, err := strconv.ParseFloat(text, 64); err == nil {
+		if v, err := dataset.ParseNumber(text); err == nil {
 			present = b.Do("Equal", b.Do("Sub", b.cast(present, graph.Int64), b.cast(b.Do("Equal", x, double(v)), graph.Int64)), b.int64(1))
 		}
 	}
 	x = b.Do("Where", present, x, double(0))
-	var seconds whole
-	if f.TimeFormat == "" {
+	if format == "" {
 		unit := double(1)
 		for _, n := range []float64{1e3, 1e6, 1e9} {
 			unit = b.Do("Where", b.Do("Greater", double(1e7*n), b.Do("Abs", x)), unit, double(n))
@@ -51,10 +66,9 @@ func (b *builder) partInput(f job.Field) graph.Value {
 		x = b.Do("Min", x, double((daysTo10000-daysTo1970)*daySeconds))
 		seconds = whole{b, b.cast(x, graph.Int64)}.plus(daysTo1970 * daySeconds)
 	} else {
-		seconds = secondsOfDigits(whole{b, b.cast(x, graph.Int64)}, f.TimeFormat)
+		seconds = secondsOfDigits(whole{b, b.cast(x, graph.Int64)}, format)
 	}
-	keys := b.mix(b.Do("BitwiseXor", partOf(f.Part, seconds).v, b.int64(int64(hasherOf(f)))))
-	return b.Do("Where", present, keys, b.int64(missingKey(f)))
+	return seconds, present
 }
 
 // secondsOfDigits reads a number in one of job.TimeFormats.

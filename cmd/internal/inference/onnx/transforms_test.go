@@ -65,3 +65,24 @@ func TestPartsOfTimes(t *testing.T) {
 	}
 	m.compare(t, dir, "parts")
 }
+
+// The ages are a few seconds, which times as float32 could not tell apart. One is -1, which is missing only as a time.
+func TestAges(t *testing.T) {
+	const records = `from,to,day,later
+1798981500,1798981503000,20270103,20270104
+1798981500999,1798981517,20240228,20240301
+1798981500,1798981499,19691231,19691231
+,1798981500,20270103,
+1798981500,-1,-1,20270103
+`
+	m := newMadeOf(t, records, "spec.model={name: lr}", `spec.data.missing=["-1"]`, `spec.data.fields=[
+		{name: bins, column: from, until: to, type: numeric, transform: quantile, edges: [-5, 0, 5, 20]},
+		{name: plain, column: from, until: to, type: numeric, transform: log}, {name: hour, column: to, part: hour},
+		{name: days, column: day, until: later, time_format: yyyymmdd, type: numeric, transform: standard, mean: 86400, deviation: 86400},
+		{name: cross, cross: [bins, hour]}]`)
+	dir := filepath.Join(m.dir, "onnx")
+	if _, err := Write(t.Context(), dir, artifact.Single(m.from, m.job), Options{}); err != nil {
+		t.Fatal(err)
+	}
+	m.compare(t, dir, "ages")
+}

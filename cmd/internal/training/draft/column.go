@@ -3,6 +3,7 @@ package draft
 import (
 	"cmp"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -35,6 +36,8 @@ type column struct {
 	strays       []string // those of odd that are no usual marks
 	// within is the place of a column that is an entry of maps or vectors, and nil otherwise.
 	within *place
+	// between has the two times whose difference the column is, and is nil if the files have it.
+	between []*column
 	// held is what its own maps or vectors hold, once container has looked.
 	held *container
 }
@@ -210,6 +213,12 @@ func (c *column) findOddDates() {
 		c.markMissing(strays)
 	}
 }
+
+// indexName matches the names under which the index of a pandas DataFrame turns up, in Parquet and after a round trip through CSV.
+var indexName = regexp.MustCompile(`^(__index_level_\d+__|Unnamed: 0(\.\d+)?)$`)
+
+// isIndex reports whether the column numbers the rows of a DataFrame. It tells how a table was put together, which new records will not.
+func (c *column) isIndex() bool { return indexName.MatchString(c.name) }
 
 // numeric reports whether all values are numbers.
 func (c *column) numeric() bool { return c.present > 0 && c.numbers == c.present }

@@ -170,7 +170,7 @@ func (d *Draft) used() int {
 // findLabel sets the label, and remarks on the records and files that lack it.
 func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err error) {
 	if o.Label == "" {
-		columns = slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return o.Types[c.name] != "" || d.hasRole(c) })
+		columns = slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return o.Types[c.name] != "" || d.hasRole(c) || c.isIndex() })
 	}
 	for _, name := range append([]string{o.Label}, o.MoreLabels...) {
 		l, err := findLabel(columns, name, o.Positive, o.Types[name], d.data.Group != "")
@@ -257,6 +257,7 @@ func (d *Draft) divide(columns []*column, tables Tables, o Options) (s *sample, 
 		d.clock = clock.name
 		d.checkTimes(clock)
 	}
+	s.now = ageClock(clock, o.Types)
 	if err := d.delayLabels(columns, clock, o.LabelDelay); err != nil {
 		return nil, nil, err
 	}
@@ -393,6 +394,9 @@ func (d *Draft) findMissing(later map[string]*column) {
 	for _, f := range d.fields {
 		if !f.left && f.of != nil && !slices.Contains(read, f.of) && (f.Type == typeNumeric || f.Part != "" || f.of.strays == nil) {
 			read = append(read, f.of)
+		}
+		if !f.left && f.Until != "" {
+			read = append(read, slices.DeleteFunc(slices.Clone(f.of.between), func(c *column) bool { return slices.Contains(read, c) })...)
 		}
 	}
 	var odd []string

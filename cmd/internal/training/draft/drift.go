@@ -29,7 +29,8 @@ func (d *Draft) expectDrift() {
 	// A few days show no drift, but a retraining on months needs the time to tell old tastes from new ones. It is free if the requests
 	// must have that column anyway.
 	needsTime := func(f field) bool {
-		return !f.left && (f.Part != "" && f.of == clock.of || slices.Contains(f.Cross, clock.Name))
+		isPart := f.Part != "" && f.of == clock.of
+		return !f.left && (isPart || f.Until == clock.of.name || slices.Contains(f.Cross, clock.Name))
 	}
 	if clock.Unused && slices.ContainsFunc(d.fields, needsTime) {
 		d.fields[at].Unused = false

@@ -16,6 +16,7 @@ type sample struct {
 	group   *column // whose values the holdout keeps whole, or nil
 	records int64   // about how many the training files have
 	clock   *column // by which the validation records are newer than these, or nil
+	now     *column // until which the ages of other times are counted, or nil
 	// These keep the results of the methods categories, codedNumbers, column.levels and effects.
 	coded    memo[reading, coded]
 	amounts  memo[*column, codedNumbers]

@@ -124,8 +124,8 @@ func (c *column) allTimes() (times []time.Time, days float64) {
 	return times, slices.MaxFunc(times, time.Time.Compare).Sub(slices.MinFunc(times, time.Time.Compare)).Hours() / 24
 }
 
-// timeFields returns the parts of a time that come round often enough to be learned, and the time as a number for what
-// changes slowly. Unless the user has named the type, the label must depend on them, as each request will need the column.
+// timeFields returns the parts of a time that come round often enough to be learned, and its age at the clock, or else the time
+// as a number. Unless the user has named the type, the label must depend on them, as each request will need the column.
 func (d *Draft) timeFields(f field, s *sample) (all []field) {
 	format := f.of.timeFormat()
 	if times, days := f.of.allTimes(); len(times) > 0 {
@@ -143,13 +143,19 @@ func (d *Draft) timeFields(f field, s *sample) (all []field) {
 			}
 		}
 	}
-	f = f.asNumber()
-	f.why = "the time itself, for what changes slowly"
-	if f.given || s.dependsOn(periods(s.numbers(f))) {
-		return append(all, f)
+	number, isAge := f.asAge(s.now)
+	if !isAge {
+		number = f.asNumber()
+		number.why = "the time itself, for what changes slowly"
+	}
+	if f.given || s.dependsOn(periods(s.numbers(number))) {
+		if isAge {
+			number = d.keepAge(number)
+		}
+		return append(all, number)
 	}
 	if len(all) == 0 {
-		return []field{f.leave("a time on which the label does not depend")}
+		return []field{f.asNumber().leave("a time on which the label does not depend")}
 	}
 	return all
 }

@@ -154,7 +154,7 @@ func settings(f job.Field) string {
 	if f.Crossed() {
 		parts = append(parts, "cross: "+list(f.Cross))
 	}
-	for _, s := range []struct{ name, value string }{{"column", f.Column}, {"key", f.Key}, {"weights", f.Weights}, {"type", f.Type}, {"transform", f.Transform}, {"part", f.Part}, {"time_format", f.TimeFormat},
+	for _, s := range []struct{ name, value string }{{"column", f.Column}, {"until", f.Until}, {"key", f.Key}, {"weights", f.Weights}, {"type", f.Type}, {"transform", f.Transform}, {"part", f.Part}, {"time_format", f.TimeFormat},
 		{"separator", f.Separator}, {"pooling", f.Pooling}, {"forms", f.Forms}, {"statistic", f.Statistic}, {"sequence", f.Sequence}, {"padding", f.Padding}, {"share", f.Share},
 		{"scoring_value", f.ScoringValue}} {
 		if s.value != "" {

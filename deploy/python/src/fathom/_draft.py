@@ -14,11 +14,13 @@ SMALL_ROWS = 500
 
 
 def inputs(spec: Json) -> dict[str, list[Json]]:
-    """Return the fields and dense inputs of a job, by the column that they read."""
+    """Return the fields and dense inputs of a job, by the columns that they read."""
     found: dict[str, list[Json]] = {}
     for field in (*spec["data"].get("fields", []), *spec["data"].get("dense", [])):
         if not field.get("cross"):
             found.setdefault(field.get("column") or field["name"], []).append(field)
+        if until := field.get("until"):
+            found.setdefault(until, []).append(field)
     return found
 
 

@@ -26,6 +26,9 @@ type Column struct {
 	ownCodes []int32
 }
 
+// clear empties the column.
+func (c *Column) clear() { c.Keys, c.Weights, c.Ends, c.dict = c.Keys[:0], nil, nil, nil }
+
 // WriteOut makes keys of codes.
 func (c *Column) WriteOut() {
 	if c.dict == nil {

@@ -79,7 +79,7 @@ func (e *Encoder) observeTime(forms *spelling.Forms, f *schema.Field, v []byte) 
 	(&spelling.Observer{To: &own}).Observe(v)
 	if x, err := decimal.Declared(string(v), 64); err == nil {
 		forms.Add(formOfCount(f, x))
-	} else if f.Numeric && own.Dated() {
+	} else if !f.ReadsTimes() && own.Dated() {
 		forms.Add(own...)
 	} else if _, err := spelling.ISO(v, e.Schema.DateOrder); err == nil {
 		forms.Add(spelling.Time)
@@ -90,7 +90,7 @@ func (e *Encoder) observeTime(forms *spelling.Forms, f *schema.Field, v []byte) 
 }
 
 func formOfCount(f *schema.Field, x float64) string {
-	if f.Part != "" && math.Abs(x) >= countMin {
+	if f.ReadsTimes() && math.Abs(x) >= countMin {
 		return spelling.Time
 	}
 	return spelling.Text

@@ -29,7 +29,7 @@ type Encoder struct {
 	samples        []float32 // the weights of the samples, empty when all are 1
 	Bad            []bool
 	Faults         []fault.Record
-	numbers        []float64
+	numbers, ages  []float64
 	memo           []*intMemo // per field, made when first needed
 	short          *shortTexts
 	dicts          []dictCache // per field
@@ -105,9 +105,8 @@ func (e *Encoder) Encode(r *cells.Records) ([]fault.Record, error) {
 	e.findMaturity(r.Rec)
 	e.excusePending()
 	for i := range e.Schema.Fields {
-		f := &e.Schema.Fields[i]
-		if err := e.encodeColumn(i, f, r.Rec.Column(1+f.Col)); err != nil {
-			return nil, fmt.Errorf("column %q: %w", f.Column, err)
+		if err := e.encodeFromRecords(i, &e.Schema.Fields[i], r.Rec); err != nil {
+			return nil, err
 		}
 	}
 	e.Align()
@@ -188,10 +187,21 @@ func (e *Encoder) EncodeField(i int, f *schema.Field, a arrow.Array) error {
 	return err
 }
 
+// encodeFromRecords fills e.Cols[i] from the columns that a field reads. An error names the column.
+func (e *Encoder) encodeFromRecords(i int, f *schema.Field, rec arrow.Record) error {
+	if f.Until != nil {
+		return e.encodeAges(f, &e.Cols[i], rec)
+	}
+	if err := e.encodeColumn(i, f, rec.Column(1+f.Col)); err != nil {
+		return fmt.Errorf("column %q: %w", f.Column, err)
+	}
+	return nil
+}
+
 // encodeColumn fills e.Cols[i].
 func (e *Encoder) encodeColumn(i int, f *schema.Field, a arrow.Array) error {
 	c := &e.Cols[i]
-	c.Keys, c.Weights, c.Ends, c.dict = c.Keys[:0], nil, nil, nil
+	c.clear()
 	if f.Unread {
 		c.Keys = slices.Repeat([]shard.Key{f.Hash.Missing()}, a.Len())
 		return nil
@@ -238,6 +248,12 @@ func (e *Encoder) encodeNumbers(f *schema.Field, c *Column, a arrow.Array) error
 	if err != nil {
 		return err
 	}
+	e.setNumbers(f, c, values)
+	return nil
+}
+
+// setNumbers fills the empty column of a numeric field.
+func (e *Encoder) setNumbers(f *schema.Field, c *Column, values []float64) {
 	c.Keys = slices.Grow(c.Keys, len(values))[:len(values)]
 	if f.Transform != schema.TransformBucket {
 		c.weighed(len(values))
@@ -248,7 +264,6 @@ func (e *Encoder) encodeNumbers(f *schema.Field, c *Column, a arrow.Array) error
 			c.Weights[r] = weight
 		}
 	}
-	return nil
 }
 
 // Number returns the key and the weight of a row's number, NaN where it is missing.

@@ -88,9 +88,10 @@ func (id *identities) withNeighbors(content uint64) uint64 {
 // unmodeled encodes the i-th of the columns that are read only to identify records.
 func (e *Encoder) unmodeled(i int, f *schema.Field, rec arrow.Record) (*Column, error) {
 	h := e.helper(len(e.Schema.Tasks) + len(e.Schema.Dense) + i)
-	if err := h.EncodeField(0, f, rec.Column(1+f.Col)); err != nil {
-		return nil, fmt.Errorf("column %q: %w", f.Column, err)
+	if err := h.encodeFromRecords(0, f, rec); err != nil {
+		return nil, err
 	}
+	h.Cols[0].WriteOut()
 	return &h.Cols[0], nil
 }
 

@@ -88,7 +88,7 @@ func (e *Encoder) Observe(forms *spelling.Forms, f *schema.Field, a arrow.Array)
 
 func (e *Encoder) observeTyped(forms *spelling.Forms, f *schema.Field, a arrow.Array) {
 	switch t := a.DataType(); {
-	case f.Part != "" && (t.ID() == arrow.TIMESTAMP || t.ID() == arrow.DATE32 || t.ID() == arrow.DATE64):
+	case f.ReadsTimes() && (t.ID() == arrow.TIMESTAMP || t.ID() == arrow.DATE32 || t.ID() == arrow.DATE64):
 		forms.Add(spelling.Time)
 	case t.ID() == arrow.TIMESTAMP:
 		forms.Add(spelling.Timestamp, spelling.Shortest)

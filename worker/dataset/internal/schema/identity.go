@@ -37,6 +37,7 @@ func (s *Schema) Identify(d job.Data) error {
 		}
 		s.spell(&removed, f)
 		removed.Col, id.Removed = s.categories(f.Column).Col, append(id.Removed, &removed)
+		removed.addUntil(f.Until, func(column string) int { return s.categories(column).Col })
 	}
 	for i, in := range s.Dense {
 		if slices.Contains(columns, in.Column) && !read[in.Column] {

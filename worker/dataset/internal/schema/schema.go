@@ -68,6 +68,8 @@ type Field struct {
 	Bracketed, Single bool
 	// Part and TimeFormat are those of job.Field.
 	Part, TimeFormat string
+	// Until reads the second column of an age, and is nil for any other field.
+	Until *Field
 	// Statistic is that of job.Field. It does not change how values are read.
 	Statistic string
 	// ScoringValue is that of job.Field. Unread says that the column is not read for the field, so that its Col is -1.
@@ -182,6 +184,7 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		if !f.Unread {
 			f.Col = read(f.Column)
 		}
+		f.addUntil(jf.Until, read)
 		s.Fields = append(s.Fields, f)
 	}
 	s.addSequences(fields)
@@ -226,7 +229,7 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 func (s *Schema) spell(f *Field, jf job.Field) {
 	if s.Normal != nil && f.Separator == "" && !f.Words && !f.Unpacks() {
 		f.Forms = spelling.Parse(jf.Forms)
-		if f.Dated = f.Forms.Dated() && f.TimeFormat == ""; f.Part == "" {
+		if f.Dated = f.Forms.Dated() && f.TimeFormat == ""; jf.Part+jf.Until == "" {
 			f.Speller, f.Bracketed = spelling.New(f.Forms), f.Forms.Has(spelling.List)
 		}
 	}
@@ -257,6 +260,9 @@ func (s *Schema) DropLabel() {
 	for i := range s.Fields {
 		s.Fields[i].Col = max(-1, s.Fields[i].Col-1)
 	}
+	for _, f := range s.ages() {
+		f.Until.Col--
+	}
 	for i := range s.Dense {
 		s.Dense[i].Col--
 	}
@@ -274,7 +280,9 @@ func (s *Schema) isLabel(column string) bool {
 
 // ReadsNumbers reports whether the values of a column are read as numbers. Those of a holdout may be.
 func (s *Schema) ReadsNumbers(column string) bool {
-	reads := func(f *Field) bool { return f != nil && f.Numeric && !f.Sequence && f.Key == "" && f.Column == column }
+	reads := func(f *Field) bool {
+		return f != nil && f.Numeric && !f.Sequence && f.Key == "" && f.Until == nil && f.Column == column
+	}
 	return s.isLabel(column) && (s.Positive == nil || s.Positive.Bound != nil) ||
 		slices.ContainsFunc(s.Tasks, func(t Task) bool { return reads(&t.Field) }) || slices.ContainsFunc(s.Dense, func(in Dense) bool { return in.Size == 1 && reads(&in.Field) }) ||
 		reads(s.Weight) || reads(s.Order) || slices.ContainsFunc(s.Fields, func(f Field) bool { return reads(&f) })
