@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
@@ -33,6 +34,9 @@ func (a *Agent) describeColumns(ctx context.Context, r *proto.DataReport, j *job
 	}
 	for _, name := range added[:min(len(added), newColumnsNamed)] {
 		text := fmt.Sprintf("the column %q is new, and the model does not use it: to learn from it, add it to data.fields", name)
+		if column, key, ok := strings.Cut(name, "."); ok && job.FormatNamed(d.Format).Sparse() {
+			text = fmt.Sprintf("the feature %s is new, and the model does not use it: to learn from it, add a field with column: %q and key: %[1]q to data.fields", key, column)
+		}
 		r.Notices = append(r.Notices, &proto.Notice{Text: text})
 	}
 	if more := len(added) - newColumnsNamed; more > 0 {

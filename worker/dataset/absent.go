@@ -87,7 +87,8 @@ const filesForColumns = 8
 
 // Columns returns the columns that a field could read in a few of the training files, among them the first and the last.
 func Columns(ctx context.Context, d job.Data) (all []string, err error) {
-	if !job.FormatNamed(d.Format).Columns {
+	format := job.FormatNamed(d.Format)
+	if !format.Columns && !format.Sparse() {
 		return nil, nil
 	}
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
@@ -100,7 +101,10 @@ func Columns(ctx context.Context, d job.Data) (all []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range slices.DeleteFunc(files, isEmptyPart) {
+	if files = slices.DeleteFunc(files, isEmptyPart); format.Sparse() {
+		return sparseColumns(ctx, d, files)
+	}
+	for _, f := range files {
 		names, _, err := source.UsableColumns(f, source.Refit(f, d, readColumns(d)))
 		if err != nil {
 			return nil, err

@@ -127,6 +127,12 @@ func ColumnRead(format string, f *schema.Field) string {
 	return fmt.Sprintf("%d to %d", r.lo, r.hi)
 }
 
+// Covers returns a function that reports whether the column of a field has a libsvm index, or a field number of libffm.
+func Covers(column string) func(number uint64) bool {
+	r, err := parseRange(column, false)
+	return func(number uint64) bool { return err == nil && r.lo <= number && number <= r.hi }
+}
+
 // pairs collects a column of lists of pairs.
 type pairs struct {
 	ends     []int32 // with a leading 0, as Arrow has it
@@ -322,6 +328,17 @@ func openSparse(f File, of job.Data, s *schema.Schema) (Source, error) {
 
 // FieldNumbers marks those of a libffm file. It stops at more than a job can have.
 func FieldNumbers(ctx context.Context, f File, seen map[int]bool) error {
+	return EachFeature(ctx, f, math.MaxInt, func(feature string) bool {
+		number, _, _ := strings.Cut(feature, ":")
+		if n, err := strconv.Atoi(number); err == nil {
+			seen[n] = true
+		}
+		return len(seen) <= job.FieldsMax
+	})
+}
+
+// EachFeature yields the words with a colon in up to so many lines of a libsvm or libffm file. A word is valid only during the call.
+func EachFeature(ctx context.Context, f File, lines int, yield func(feature string) bool) error {
 	in, err := f.Open()
 	if err != nil {
 		return err
@@ -331,15 +348,14 @@ func FieldNumbers(ctx context.Context, f File, seen map[int]bool) error {
 	if t.dialect.syntax().returns, err = endsInReturns(in, 0); err != nil {
 		return err
 	}
-	for w := t.walk(in, 0, 1); ctx.Err() == nil && len(seen) <= job.FieldsMax; {
+	for w := t.walk(in, 0, 1); ctx.Err() == nil && lines > 0; lines-- {
 		record, err := w.nextRecord()
 		if err != nil || record == nil {
 			return err
 		}
 		for word, rest := token(record); word != nil && word[0] != '#'; word, rest = token(rest) {
-			number, _, feature := strings.Cut(cells.UnsafeString(word), ":")
-			if n, err := strconv.Atoi(number); err == nil && feature {
-				seen[n] = true
+			if bytes.IndexByte(word, ':') >= 0 && !yield(cells.UnsafeString(word)) {
+				return nil
 			}
 		}
 	}
