@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
 
@@ -103,8 +104,8 @@ func membersOf(trees []spelling.Node) (names []string, values map[string][]spell
 func numbersAmong(values []spelling.Node) (numbers, fractions bool) {
 	others := 0
 	for _, v := range values {
-		x, ok := v.Number()
-		if !ok || strings.Contains(v.Text, "_") {
+		x, ok := v.Number(decimal.Parse)
+		if !ok {
 			others++
 		}
 		fractions = fractions || math.Abs(x-math.Trunc(x)) > 0
@@ -140,7 +141,7 @@ func pairOf(trees []spelling.Node) (pair []string, ok bool) {
 		slices.Reverse(names)
 	}
 	large := func(v spelling.Node) bool {
-		x, _ := v.Number()
+		x, _ := v.Number(decimal.Parse)
 		return x*x >= weightMax*weightMax
 	}
 	if slices.ContainsFunc(values[names[1]], large) {
@@ -257,7 +258,7 @@ func (t *Table) sparseStructs(whole func(string) bool) (names []string) {
 			before := entries
 			for _, c := range fields {
 				if row[c] != "" {
-					_, ok := spelling.ParseNumber(row[c])
+					_, ok := spelling.ParseNumber(row[c], decimal.Parse)
 					entries++
 					numbers = numbers && ok
 				}

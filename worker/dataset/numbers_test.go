@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -73,4 +74,11 @@ func TestBadLabelsAndVectorsAreNamed(t *testing.T) {
 	if _, err := Open(t.Context(), tasksData(t, "csv", "user,click,spent,grade,price,look\na,1,1,,,\n"), slog.New(slog.DiscardHandler)); !strings.Contains(fmt.Sprint(err), "task grade has no label") {
 		t.Errorf("a task without labels: %v", err)
 	}
+}
+
+func TestAMissingTextWithAnUnderscoreIsNoNumber(t *testing.T) {
+	t.Parallel()
+	d := newest("csv", job.Field{Name: "age", Type: "numeric"})
+	d.Missing = []string{"1_0"}
+	wantAges(t, all(t, mustOpen(t, "label,age\n0,1_0\n1,10\n0,2_000\n", d), "train"), math.NaN(), 10, 2000)
 }

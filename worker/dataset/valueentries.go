@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -20,14 +21,18 @@ type Entry = spelling.Entry
 // ParseTree reads a list or an object, however a program has printed it. ok is false for any other text.
 func ParseTree(text string) (n spelling.Node, ok bool) { return spelling.ParseTree(text) }
 
-// ParseEntries reads a map or a vector as a field with job.Field.Key does.
+// ParseEntries finds out whether a text is a map or a vector, and reads it as a field with job.Field.Key does. Its numbers are
+// those of ParseNumber. A long sparse vector is a map.
 func ParseEntries(text string, vector bool) ([]Entry, error) {
-	return encode.ParseEntries(text, vector, nil)
+	if vector && spelling.IsSparseMap(text) {
+		return nil, errors.New("a sparse vector of this size is read as a map")
+	}
+	return encode.ParseEntries(text, vector, nil, decimal.Parse)
 }
 
 // FieldEntries is ParseEntries for the column of a field, which may name the members of its pairs.
 func FieldEntries(f job.Field, text string) ([]Entry, error) {
-	return encode.ParseEntries(text, f.Size > 0, f.Pair)
+	return encode.ParseEntries(text, f.Size > 0, f.Pair, decimal.Declared)
 }
 
 // ParseNumber reads a number as data files write it.

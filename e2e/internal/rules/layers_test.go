@@ -719,7 +719,8 @@ func git(t *testing.T, args ...string) string {
 // TestDataHaveOneSyntaxForNumbers: by Go's own, an id such as 1042_88213 is a number.
 func TestDataHaveOneSyntaxForNumbers(t *testing.T) {
 	for _, p := range listPackages(t) {
-		reads := strings.HasPrefix(p.name(), "worker/dataset") || p.name() == "cmd/internal/training/draft"
+		others := []string{"cmd/internal/training/draft", "cmd/internal/inference/predict", "worker/analysis/explain", "worker/internal/events"}
+		reads := strings.HasPrefix(p.name(), "worker/dataset") || slices.Contains(others, p.name())
 		if !reads || p.name() == "worker/dataset/internal/decimal" {
 			continue
 		}

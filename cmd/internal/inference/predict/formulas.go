@@ -2,10 +2,10 @@ package predict
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // Formulas watches the values that are copied into a CSV file for those that a spreadsheet would run.
@@ -62,6 +62,6 @@ func isFormula(value string) bool {
 	if len(value) < 2 || strings.IndexByte("=+-@", value[0]) < 0 {
 		return false
 	}
-	_, err := strconv.ParseFloat(value, 64)
+	_, err := dataset.ParseNumber(value)
 	return err != nil
 }

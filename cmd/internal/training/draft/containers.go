@@ -122,6 +122,8 @@ func (h *container) add(byKey map[string]*keyNumbers, code, n int) {
 var (
 	// mapLike matches the start of a map in brackets, or two tags with numbers.
 	mapLike = regexp.MustCompile(`^(\{|\[\s*[({]|\[\s*\[\s*['"])|[:=]>?"?-?[\d.]+(e[-+]?\d+)?"?[|;, ]\s*[^\s:=][^:=]*[:=]>?"?-?[\d.]`)
+	// sparseLike matches the start of one of Spark's sparse vectors.
+	sparseLike = regexp.MustCompile(`^(SparseVector)?\(\d+, ?[\[{]`)
 	// timeOfDay has colons too, as in 09:00|17:30.
 	timeOfDay = regexp.MustCompile(`\d:0\d`)
 )
@@ -135,9 +137,10 @@ func (c *column) container(given bool) *container {
 	if c.numeric() || c.present == 0 || c.isTime() {
 		return c.held
 	}
+	isMap := c.shareLike(mapLike) > 0.2 && c.shareLike(timeOfDay) < 0.1
 	if h := c.parse(true); h.size > 1 && c.hasVectors(h, given) {
 		c.held = h
-	} else if c.shareLike(mapLike) > 0.2 && c.shareLike(timeOfDay) < 0.1 {
+	} else if isMap || c.shareLike(sparseLike) > 0.5 {
 		c.held = c.parse(false)
 	}
 	return c.held

@@ -121,6 +121,8 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 		return c.held.tagFields(f), nil
 	case f.given:
 		return d.givenFields(f, kind, s)
+	case c.isIndex():
+		f = f.leave("it is the index of a pandas DataFrame; --type keeps it")
 	case c.ofAnswer():
 		f = f.leave("written by fathom serve --log-requests")
 	case c.unusable != "":
@@ -231,7 +233,8 @@ func (c *column) textField(f field) field {
 }
 
 func inBrackets(text string) bool {
-	return strings.ContainsAny(text[:1], "[{") && strings.ContainsAny(text[len(text)-1:], "]}")
+	bracketed := strings.ContainsAny(text[:1], "[{") && strings.ContainsAny(text[len(text)-1:], "]}")
+	return bracketed || sparseLike.MatchString(text)
 }
 
 // decorated matches numbers with a currency or a percent sign.

@@ -24,7 +24,8 @@ func (d *Draft) findLeaks(columns []*column, types map[string]string) {
 		p := newProbe(l, outcome)
 		suspects := slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
 			kind := types[c.name]
-			return d.isLabel(c) || d.hasRole(c) && kind == "" || kind == typeDrop && !c.isTime() // a dropped time may still order the holdout
+			dropped := kind == typeDrop || kind == "" && c.isIndex()
+			return d.isLabel(c) || d.hasRole(c) && kind == "" || dropped && !c.isTime() // a dropped time may still order the holdout
 		})
 		clues, marks, restating := make([]clue, len(suspects)), make([]int, len(suspects)), make([]bool, len(suspects))
 		each(len(suspects), func(i int) {

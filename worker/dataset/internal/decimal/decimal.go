@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// Parser is Parse or Declared.
+type Parser func(text string, bits int) (float64, error)
+
 // Parse is strconv.ParseFloat for decimal numbers, infinity and NaN. Use it to find out whether a text is a number.
 func Parse(text string, bits int) (float64, error) {
 	if n, ok := whole(text); ok && bits == 64 {

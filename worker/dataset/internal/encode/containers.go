@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
@@ -121,7 +122,7 @@ func (e *Encoder) TextEntries(row int, f *schema.Field, text string) (entries []
 		e.Fault(row, 1+f.Col, "%s is no map: the model takes names with numbers, such as {%q: 0.5}", fault.Clip(text), f.Keys[0])
 		return nil
 	}
-	entries, err := ParseEntries(text, f.Size > 0, f.Pair)
+	entries, err := ParseEntries(text, f.Size > 0, f.Pair, decimal.Declared)
 	if err != nil {
 		e.Fault(row, 1+f.Col, "in field %q, %v", f.Name, err)
 	}
@@ -132,16 +133,16 @@ func (e *Encoder) TextEntries(row int, f *schema.Field, text string) (entries []
 }
 
 // ParseEntries reads the text of a map or a vector.
-func ParseEntries(text string, vector bool, pair []string) (entries []spelling.Entry, err error) {
+func ParseEntries(text string, vector bool, pair []string, parse decimal.Parser) (entries []spelling.Entry, err error) {
 	if vector {
-		entries, ok := spelling.ParseVector(text).Entries()
+		entries, ok := spelling.ParseVector(text).Entries(parse)
 		if !ok || spelling.MixesSeparators(text) {
 			return nil, fmt.Errorf("%s is no complete vector: write it as [0.5, 2], with decimal points", fault.Clip(text))
 		}
 		return entries, nil
 	}
 	n, isMap := spelling.ParseMap(text, pair)
-	entries, ok := n.Entries()
+	entries, ok := n.Entries(parse)
 	if !isMap || !ok {
 		return nil, fmt.Errorf(`%s is no map: write it as {"a": 0.5, "b": 2} or a:0.5|b:2, with decimal points`, fault.Clip(text))
 	}

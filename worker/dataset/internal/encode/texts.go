@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/array"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
@@ -55,7 +56,7 @@ func ValueTexts(f *schema.Field, a arrow.Array, r int) []string {
 
 // entryNames returns the values that a weighted field takes of a map.
 func entryNames(f *schema.Field, text string) (names []string) {
-	entries, _ := ParseEntries(text, false, f.Pair) // a bad record has no values
+	entries, _ := ParseEntries(text, false, f.Pair, decimal.Declared) // a bad record has no values
 	for _, entry := range entries {
 		if !f.Without[f.Hash.String(entry.Key)] && !math.IsNaN(entry.Number) {
 			names = append(names, entry.Key)

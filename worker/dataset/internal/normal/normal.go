@@ -86,7 +86,7 @@ func New(missing []string, rules int) *Normalizer {
 		n.missing[string(v)] = true
 		n.begins[v[0]] |= changesWhole
 		n.longest = max(n.longest, len(v))
-		if x, err := decimal.Declared(string(v), 64); err == nil {
+		if x, err := decimal.Parse(string(v), 64); err == nil {
 			n.Numbers = append(n.Numbers, x)
 		}
 	}

@@ -17,10 +17,12 @@ func (n *Normalizer) Absent(x float64) bool { return n != nil && slices.Contains
 // Number parses a number; a text that means that there is none is NaN, and a bool is 1
 // or 0, as in a column of bools.
 func (n *Normalizer) Number(buf *[]byte, v []byte) (float64, error) {
-	if n == nil || v[0] <= '9' {
-		x, err := decimal.Declared(cells.UnsafeString(v), 64)
-		if err == nil || n == nil {
-			return x, err
+	if n == nil {
+		return decimal.Declared(cells.UnsafeString(v), 64)
+	}
+	if v[0] <= '9' {
+		if x, err := decimal.Parse(cells.UnsafeString(v), 64); err == nil { // 12_3 may be listed as missing, and 123 is not then
+			return x, nil
 		}
 	}
 	text := n.Label(buf, v)

@@ -35,6 +35,8 @@ var (
 	constructor = regexp.MustCompile(`^(?:[A-Za-z][\w.]*(\(\s*\[)|(?:c|WrappedArray|ArraySeq)\()`)
 	// sparseVector matches the start of one of Spark's, as (4,[0,2],[0.5,1.5]).
 	sparseVector = regexp.MustCompile(`^\(\d{1,4}, ?\[`)
+	// anySparseVector matches the start of one of any size, also as Python prints it: SparseVector(4, {0: 0.5, 2: 1.5}).
+	anySparseVector = regexp.MustCompile(`^(SparseVector)?\(\d+, ?[\[{]`)
 	// decimalComma matches a comma between digits.
 	decimalComma = regexp.MustCompile(`\d,\d`)
 )
@@ -80,6 +82,31 @@ func (n Node) writtenOut() (Node, bool) {
 	return Node{Kind: Array, Items: items}, len(places) == len(numbers)
 }
 
+// IsSparseMap reports whether a text is a sparse vector that ParseVector does not write out, so that only ParseMap can read it.
+func IsSparseMap(text string) bool {
+	text = strings.TrimSpace(text)
+	return anySparseVector.MatchString(text) && !sparseVector.MatchString(text)
+}
+
+// sparseMap reads a sparse vector as a map from its positions to their numbers.
+func sparseMap(text string) (_ Node, ok bool) {
+	n, ok := parseValue(strings.TrimPrefix(text, "SparseVector"))
+	if ok && len(n.Items) == 2 && n.Items[1].Kind == Object {
+		return n.Items[1], true
+	}
+	if !ok || len(n.Items) != 3 {
+		return Node{}, false
+	}
+	places, numbers := n.Items[1].flattened().Items, n.Items[2].flattened().Items
+	if len(places) != len(numbers) {
+		return Node{}, false
+	}
+	for i, place := range places {
+		numbers[i].Name = place.Text
+	}
+	return Node{Kind: Object, Items: numbers}, true
+}
+
 // flattened returns the numbers of a vector as one list. It may be a matrix, and have blanks, bars or semicolons between its numbers.
 func (n Node) flattened() Node {
 	for len(n.Items) == 1 && n.Items[0].Kind == Array {
@@ -110,16 +137,16 @@ func MixesSeparators(text string) bool {
 }
 
 // ParseNumber reads a number of a map or a vector. A null is NaN.
-func ParseNumber(text string) (_ float64, ok bool) {
+func ParseNumber(text string, parse decimal.Parser) (_ float64, ok bool) {
 	text = strings.Trim(text, `" `)
-	if x, err := decimal.Declared(text, 64); err == nil {
+	if x, err := parse(text, 64); err == nil {
 		return x, true
 	}
 	return math.NaN(), slices.Contains([]string{"null", "none", "na", "<na>"}, strings.ToLower(text))
 }
 
-// ParseMap reads a map as an object: JSON, Python's dicts and lists of pairs, {a=1, b=2}, {a -> 1}, "a"=>"1", a:1|b:2 or a:1 b:2.
-// A tag that stands alone, or between bars or semicolons, has the number 1. pair names the key and the number in a list of structs,
+// ParseMap reads a map as an object: JSON, Python's dicts and lists of pairs, {a=1, b=2}, {a -> 1}, "a"=>"1", a:1|b:2, a:1 b:2 or
+// a sparse vector. A tag that stands alone, or between bars or semicolons, has the number 1. pair names the key and the number in a list of structs,
 // and may be nil.
 func ParseMap(text string, pair []string) (n Node, ok bool) {
 	text = strings.TrimSpace(text)
@@ -129,6 +156,8 @@ func ParseMap(text string, pair []string) (n Node, ok bool) {
 	}
 	text = withoutCalls(text)
 	switch {
+	case anySparseVector.MatchString(text):
+		return sparseMap(text)
 	case strings.Contains(text, "|") || !strings.ContainsAny(text, ":=;,"):
 		return tags(text, "|"), true
 	case strings.Contains(text, ";"):
@@ -146,7 +175,7 @@ func tags(text, separator string) Node {
 			member.Name = strings.TrimSpace(tag[:at])
 			member.Text = tag[at+1:]
 		}
-		if _, isNumber := member.Number(); member.Name != "" || !isNumber {
+		if _, isNumber := member.Number(decimal.Declared); member.Name != "" || !isNumber {
 			n.Items = append(n.Items, member)
 		}
 	}

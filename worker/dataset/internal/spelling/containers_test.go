@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
 var printedMaps = []string{
@@ -15,12 +17,16 @@ var printedMaps = []string{
 
 func entries(text string, pair ...string) ([]Entry, bool) {
 	n, isMap := ParseMap(text, pair)
-	all, ok := n.Entries()
+	all, ok := n.Entries(decimal.Declared)
 	return all, isMap && ok
 }
 
 func TestMapsAsProgramsPrintThem(t *testing.T) {
 	want := map[string]string{"x:y:1 z:2": "[{x:y 1} {z 2}]", "a|b:2": "[{a 1} {b 2}]", `{"a":null}`: "[{a NaN}]", "{}": "[]", "1:2,3:4": "[{1 2} {3 4}]"}
+	for _, sparse := range []string{"(262144,[7,99999],[0.5,2.0])", "SparseVector(262144, {7: 0.5, 99999: 2.0})"} {
+		want[sparse] = "[{7 0.5} {99999 2}]"
+	}
+	want["(262144,[],[])"], want["(262144,[7],[1.0])"], want["SparseVector(9, {})"] = "[]", "[{7 1}]", "[]"
 	for _, text := range printedMaps {
 		want[text] = "[{a 0.5} {b c -2}]"
 	}
@@ -29,7 +35,7 @@ func TestMapsAsProgramsPrintThem(t *testing.T) {
 			t.Errorf("%s is read as %v, %v", text, got, ok)
 		}
 	}
-	for _, text := range []string{"a:0,5|b:0,7", "a:0,5 b:0,7", "a:0,5 b:1", "a:0,5", "{a=0,5, b=1}", `{"a": 0.5`, `{"a": "x"}`, `{"a": {"b": 1}}`, "[1, 2]", `[('a', 1`} {
+	for _, text := range []string{"a:0,5|b:0,7", "a:0,5 b:0,7", "a:0,5 b:1", "a:0,5", "{a=0,5, b=1}", `{"a": 0.5`, `{"a": "x"}`, `{"a": {"b": 1}}`, "[1, 2]", "(262144,[1,2],[0.5])", "(262144,[1", `[('a', 1`} {
 		if got, ok := entries(text); ok {
 			t.Errorf("%s is read as %v", text, got)
 		}
@@ -50,7 +56,7 @@ func TestVectorsAsProgramsPrintThem(t *testing.T) {
 
 func TestBrokenVectorsHaveNoNumbers(t *testing.T) {
 	for _, text := range []string{"[0.5, 1", "(3,[0,5],[0.5,-2])", "(3,[0,1],[0.5])", `{"a": 1}`, "[0.5, ..., 1]", "f(0.5)"} {
-		if got, ok := ParseVector(text).Entries(); ok {
+		if got, ok := ParseVector(text).Entries(decimal.Declared); ok {
 			t.Errorf("%s is read as %v", text, got)
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
 // Node is a cell, or a part of one, whoever has written it.
@@ -36,11 +38,11 @@ func (n Node) Nested() bool { return n.Kind >= Array }
 func (n Node) IsList() bool { return n.Kind == Array }
 
 // Number returns that of a scalar, or NaN for a null. Some writers put their numbers in quotes.
-func (n Node) Number() (x float64, ok bool) {
+func (n Node) Number(parse decimal.Parser) (x float64, ok bool) {
 	if n.Kind == Null {
-		return ParseNumber("null")
+		return ParseNumber("null", parse)
 	}
-	return ParseNumber(n.Text)
+	return ParseNumber(n.Text, parse)
 }
 
 // index returns the place of the member of an object that has a name, or -1. As with columns, the letter case matters only if it has to.

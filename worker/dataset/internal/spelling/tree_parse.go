@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
 // ParseTree reads a container as JSON, Python, NumPy, DuckDB, Spark or PostgreSQL print it. ok is false for any other text.
@@ -99,7 +101,7 @@ func (p *parser) endsOf(closer string) string {
 // cutMember cuts the value of a member off a text, if it has no quotes. A number also ends at a space, as in a:1 b:2.
 func cutMember(text string) (value, rest string) {
 	value, rest = cutAny(text, ",}"+blanks)
-	if _, isNumber := ParseNumber(value); isNumber && startsValue(rest) {
+	if _, isNumber := ParseNumber(value, decimal.Declared); isNumber && startsValue(rest) {
 		return value, rest
 	}
 	return cutAny(text, ",}")
@@ -108,7 +110,7 @@ func cutMember(text string) (value, rest string) {
 // startsValue reports whether what follows a number is another number or a member, and not more of its words.
 func startsValue(rest string) bool {
 	next, _ := cutAny(strings.TrimLeft(rest, blanks), ",}"+blanks)
-	_, isNumber := ParseNumber(next)
+	_, isNumber := ParseNumber(next, decimal.Declared)
 	member, _ := cutAny(rest[:min(len(rest), keyBytesMax)], ",}")
 	return isNumber || strings.ContainsAny(member, `:=>"'`)
 }
@@ -191,7 +193,7 @@ func cutBareName(text string) (name, rest string) {
 			continue
 		}
 		next, _ := cutAny(strings.TrimLeft(text[at+len(separators[i]):], blanks), ",}"+blanks)
-		if _, isNumber := ParseNumber(withoutCalls(next)); isNumber {
+		if _, isNumber := ParseNumber(withoutCalls(next), decimal.Declared); isNumber {
 			first = at
 			break
 		}

@@ -23,13 +23,13 @@ type Entry struct {
 }
 
 // Entries returns the numbers of an object by their names, and those of a list by their places.
-func (n Node) Entries() (all []Entry, ok bool) {
+func (n Node) Entries(parse decimal.Parser) (all []Entry, ok bool) {
 	for at, item := range n.Items {
 		e := Entry{Key: item.Name}
 		if n.Kind == Array {
 			e.Key = strconv.Itoa(at)
 		}
-		if e.Number, ok = item.Number(); !ok {
+		if e.Number, ok = item.Number(parse); !ok {
 			return nil, false
 		}
 		all = append(all, e)
