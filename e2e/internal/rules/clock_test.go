@@ -51,6 +51,8 @@ var wallClock = map[string]string{
 	"worker/data.go":                            "times in the data",
 	"worker/analysis/explain/division.go":       "times in the data",
 	"worker/dataset/index.go":                   "times in the data",
+	"cmd/internal/training/draft/ages.go":       "times in the data",
+	"worker/dataset/internal/encode/times.go":   "times in the data",
 	"worker/dataset/internal/encode/delay.go":   "times in the data",
 	"coordinator/job/served.go":                 "the time in the name of a file",
 	"worker/dataset/times.go":                   "times in the data",
