@@ -155,7 +155,7 @@ func (l *leader) disband(r *run, now time.Time, changes ...func(p *position)) *w
 // none.
 func (r *run) forgetShards() {
 	for i := range r.shards {
-		r.shards[i] = shardState{ready: make(map[string]bool), rounds: make(map[string]round), diverged: make(map[string]bool)}
+		r.shards[i] = shardState{ready: make(map[string]bool), rounds: make(map[string]round), diverged: make(map[string]bool), emptied: make(map[string]bool)}
 	}
 	r.finalSince = time.Time{}
 	r.checkpoints.attempt, r.checkpoints.written = nil, nil

@@ -39,8 +39,13 @@ func (r *run) countVoters(s *shardPlace, nodes map[string]*node, now time.Time) 
 			continue
 		}
 		voters++
+		// A server tries again and again to open an empty replica, and reports no loss while it does.
+		emptied := r.shards[s.ID].emptied
+		if g := r.reportOf(s, m, nodes); g.GetLost() || g.GetHasData() {
+			emptied[m.id()] = g.GetLost()
+		}
 		switch n := nodes[m.Node]; {
-		case m.Role == lost, r.reportOf(s, m, nodes).GetLost():
+		case m.Role == lost, emptied[m.id()]:
 			empty++
 		case n == nil, !n.alive(now):
 			away++

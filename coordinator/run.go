@@ -83,7 +83,7 @@ type fault struct {
 }
 
 // shardState is what the members of one shard have reported since this leader
-// was elected. Nothing in it ever goes back.
+// was elected. Only emptied ever goes back.
 type shardState struct {
 	heard      bool             // a replica in service has told its version
 	version    uint64           // newest of any replica in service
@@ -91,6 +91,7 @@ type shardState struct {
 	configured bool             // by a leader
 	rounds     map[string]round // of learners, by replica
 	diverged   map[string]bool  // replicas in another state than most
+	emptied    map[string]bool  // replicas that have lost their data, unless it has come back
 }
 
 // newRun goes on with a job as it is stored. Without a leader it is only looked at.

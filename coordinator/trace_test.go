@@ -45,6 +45,7 @@ func TestTraces(t *testing.T) {
 			"lack":       c.lack,
 			"upgrade":    c.upgrade,
 			"erase":      c.erase,
+			"reopen":     c.reopen,
 			"wait":       c.wait,
 			"form":       c.form,
 			"reach":      c.reach,
@@ -187,6 +188,11 @@ func (c *tracedCluster) upgrade(args []string) {
 // erase is "erase": the server comes back with an empty disk.
 func (c *tracedCluster) erase([]string) {
 	c.group = &proto.GroupReport{Job: c.group.GetJob(), Lost: true, Error: "replica has no data"}
+}
+
+// reopen is "reopen": the server tries once more to open its empty replica.
+func (c *tracedCluster) reopen([]string) {
+	c.group = &proto.GroupReport{Job: c.group.GetJob(), Error: "group is closed"}
 }
 
 // wait is "wait DURATION", in which both nodes keep reporting.
