@@ -52,6 +52,8 @@ type Result struct {
 	Tables []Table `json:"tables"`
 	// IDs are there for tables whose rows come and go.
 	IDs []IDCount `json:"ids,omitempty"`
+	// Evicted counts the rows that the training budget had no room for, and those that have expired beside them.
+	Evicted uint64 `json:"evicted_rows,omitempty"`
 	// SamplesPerSecond is over the whole training, evaluations left out.
 	SamplesPerSecond float64            `json:"samples_per_second"`
 	WallSeconds      float64            `json:"wall_seconds"`
@@ -142,10 +144,21 @@ func New(s *proto.JobStatus) (*Result, error) {
 		Versions:     version.Read(),
 		Checkpoints:  checkpointsOf(s),
 	}
+	if text := s.GetVersions(); len(text) > 0 { // the coordinator decides the model, whoever writes the report
+		r.Versions = version.Info{}
+		if err := json.Unmarshal(text, &r.Versions); err != nil {
+			return nil, fmt.Errorf("versions of job %s from the coordinator: %w", s.GetJob(), err)
+		}
+	}
 	r.Parts, r.Fields = PartsOf(s), fieldsOf(s)
 	r.addScores(s.GetScores(), s.GetStage(), j.Spec.Train.RestoreBest)
 	r.Notices = NoticesOf(s)
 	r.addDivergence(j, s.GetSplits())
+	for _, t := range s.GetTables() {
+		r.Tables = append(r.Tables, Table{t.GetName(), t.GetRows(), t.GetParameters(), t.GetBytes(), t.GetStateBytes()})
+	}
+	r.IDs = idsOf(s)
+	r.addEvictions(j)
 	if r.Recommender, err = RecommenderOf(s); err != nil {
 		return nil, err
 	} else if r.Recommender != nil {
@@ -169,10 +182,6 @@ func New(s *proto.JobStatus) (*Result, error) {
 			return nil, fmt.Errorf("frontier of job %s from the coordinator: %w", s.GetJob(), err)
 		}
 	}
-	for _, t := range s.GetTables() {
-		r.Tables = append(r.Tables, Table{t.GetName(), t.GetRows(), t.GetParameters(), t.GetBytes(), t.GetStateBytes()})
-	}
-	r.IDs = idsOf(s)
 	for _, u := range s.GetUsage() {
 		r.CPUSeconds[u.GetRole()] = show.Finite(u.GetCpuSeconds())
 		r.Processes[u.GetRole()] = int(u.GetProcesses())
@@ -201,6 +210,9 @@ func New(s *proto.JobStatus) (*Result, error) {
 
 // Superseded begins the warning of a job whose model is not the current one of its store.
 const Superseded = "the job was published before"
+
+// Unjudged begins the warning of a job whose model has replaced another one without being compared with it.
+const Unjudged = "the publishing gate has not compared this model with the one that it replaces"
 
 // Findings returns those members of the result that a summary shows and that a job's status does not tell.
 func (r *Result) Findings() ([]byte, error) {
