@@ -134,7 +134,8 @@ func (d *Draft) timeFields(f field, s *sample) (all []field) {
 			days float64
 		}{{"hour", 1.5}, {"weekday", weekdayDays}, {"day", 90}, {"month", 540}} {
 			first := dataset.TimePart(p.part, times[0])
-			recurs := days >= p.days || p.part == "hour" && d.isCycleOfFollower(f.of, p.part)
+			willRecur := p.part == "hour" && d.isCycleOfFollower(f.of, p.part)
+			recurs := days >= p.days || willRecur
 			if recurs && slices.ContainsFunc(times, func(t time.Time) bool { return dataset.TimePart(p.part, t) != first }) {
 				part := field{Field: job.Field{Column: f.Name, Part: p.part, TimeFormat: format}, of: f.of, why: fmt.Sprintf("it recurs in the %.0f days of the data", days)}
 				if f.given || s.dependsOn(s.categories(part)) {
