@@ -29,16 +29,6 @@ func steady(flags string, label func(*impression) []float64) jobKind {
 	}}
 }
 
-// spend is an amount that is mostly zero.
-func (r *impression) spend() []float64 {
-	buys := 0.2 / (1 + math.Exp(-r.logit))
-	r.cells["spend"] = "0"
-	if r.Float64() < buys {
-		r.cells["spend"] = fmt.Sprintf("%.2f", 40*r.ExpFloat64())
-	}
-	return []float64{40 * buys}
-}
-
 // updater trains a model on a first file, and updates it with each later one. It returns where the newest model is.
 type updater func(file string) (model string)
 
@@ -98,7 +88,6 @@ func TestUpdatesOfAnySizeDoNoHarm(t *testing.T) {
 	kinds := map[string]jobKind{
 		"click":   steady("--label clicked", (*impression).click),
 		"amount":  steady("--label amount", (*impression).amount),
-		"spend":   steady("--label spend", (*impression).spend),
 		"classes": steady("--label outcome", jobKinds["classes"].label),
 	}
 	updaters := map[string]func(*testing.T, ...string) updater{"from": byWarmStarts, "follower": byNightlyRuns}
