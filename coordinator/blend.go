@@ -18,7 +18,7 @@ type fittedBlend struct{ text []byte }
 
 func blendOf(text []byte) ([]float32, error) {
 	var found struct{ Blend []float32 }
-	if err := json.Unmarshal(text, &found); err != nil || len(found.Blend) != job.BlendWeights && len(found.Blend) != job.TrendWeights {
+	if err := json.Unmarshal(text, &found); err != nil || !job.IsBlend(found.Blend) {
 		return nil, errors.Join(errors.New("the fitted blend lacks its weights"), err)
 	}
 	return found.Blend, nil

@@ -70,7 +70,7 @@ docs/retrieval.md.`,
 	flags.StringArrayVar(&f.boosts, "boost", nil, `favor some items, such as '{"filter": {"brand": "acme"}, "by": 2}' (repeatable)`)
 	flags.StringToIntVar(&f.query.Limit, "limit", nil, "COLUMN=N: at most N items of a list share a value, such as a brand")
 	flags.IntVar(&f.query.Offset, "offset", 0, "how many items come before each list, on earlier pages")
-	flags.StringSliceVar(&f.query.Like, "item", nil, "ids of items, such as those of a cart: each user gets similar ones")
+	flags.StringSliceVar(&f.query.Like, "item", nil, "ids of items, such as those of a cart: each user gets the items that go with them")
 	flags.StringSliceVar(&f.seen, "seen", nil, "the items of a user's history: exclude, allow, only, or the actions whose items are left out (default: allow if the task has repeats, else exclude)")
 	flags.IntVar(&f.query.Explore, "explore", 0, "with the model of an event log: how many of the last places go to new items")
 	flags.BoolVar(&f.similar, "similar", false, "the data have items instead of users: find the most similar ones")

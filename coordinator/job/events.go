@@ -89,8 +89,13 @@ const (
 // EventItems is the file with the catalog, among the records and in the artifact.
 const EventItems = "items.parquet"
 
-// TrendWeights is the length of Events.Blend, and BlendWeights its length in a model without trends.
-const TrendWeights, BlendWeights = 84, 14
+// CartWeights is the length of Events.Blend. Older models have TrendWeights, or without trends BlendWeights.
+const CartWeights, TrendWeights, BlendWeights = 232, 84, 14
+
+// IsBlend reports whether some weights are as many as any version has fitted.
+func IsBlend(weights []float32) bool {
+	return slices.Contains([]int{CartWeights, TrendWeights, BlendWeights}, len(weights))
+}
 
 // EventsFolder is where the folder of the checkpoints has the records and the counts.
 func (j *Job) EventsFolder() string { return j.Metadata.Name + "-" + j.Spec.Data.Events.Digest }
@@ -178,7 +183,9 @@ func (c *checker) events(j *Job) {
 	if e.Time == "" && e.Continues {
 		c.fault(path, "the log has no time, so an update cannot put new events after the model's own: name the column as time, or train on the whole log each time, without --from, --follow or --serve")
 	}
-	if e.Digest != "" && !stateHash.MatchString(e.Digest) || !slices.Contains([]int{0, BlendWeights, TrendWeights}, len(e.Blend)) {
+	badDigest := e.Digest != "" && !stateHash.MatchString(e.Digest)
+	badBlend := len(e.Blend) > 0 && !IsBlend(e.Blend)
+	if badDigest || badBlend {
 		c.fault(path, "fathom fills in digest and blend: leave them out")
 	}
 	if len(e.Unlearned) > 0 && !e.Continues {

@@ -189,7 +189,7 @@ func newSection(run *Run) section {
 		s.Simple, s.SimpleNotes, s.Importance = r.comparisonRows(), r.comparisonNotes(), r.Importance.chart(featuresShown)
 	}
 	if c := r.Recommender; c != nil {
-		s.Scores, s.Tasks, s.SimpleNotes = nil, [][][]string{c.rows()}, append(c.notes(), "the curves are those of the towers alone")
+		s.Scores, s.Tasks, s.SimpleNotes = nil, c.tables(), append(c.notes(), "the curves are those of the towers alone")
 	}
 	if b := r.Budget; b != nil {
 		s.Small, s.SmallNotes = [][][]string{b.modelRows(r.Frontier == nil), b.tableRows()}, append(b.notes(), "All other scores on this page are those of the full model.")

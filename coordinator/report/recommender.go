@@ -20,8 +20,25 @@ type Recommender struct {
 	Methods []Lists   `json:"methods"`
 	Blend   []float32 `json:"blend"`
 	Span    *LogSpan  `json:"span,omitempty"`
+	// Carts is nil unless some of the events are in baskets.
+	Carts *Carts `json:"carts,omitempty"`
 	// Last is what the finished model is checked against.
 	Last LastStep `json:"last_step,omitzero"`
+}
+
+// Carts measures the lists that go with a cart. Each cart is a part of a held-out basket, and another item of that basket is sought.
+type Carts struct {
+	Events int        `json:"events"`
+	Recall CartRecall `json:"recall"`
+	// LiveRecall is that of a server with live events. It is nil for a model that takes none.
+	LiveRecall *CartRecall `json:"live_recall,omitempty"`
+}
+
+// CartRecall has the recall of the model for a cart alone and with its user, and that of the most popular items.
+type CartRecall struct {
+	Alone      float64 `json:"alone"`
+	WithUser   float64 `json:"with_user"`
+	Popularity float64 `json:"popularity"`
 }
 
 // LogSpan is the time in which a log is dense, with the half-life of the best live counter. All are texts for people.
@@ -84,6 +101,25 @@ func (r *Recommender) rows() [][]string {
 	return rows
 }
 
+func (c *Carts) rows(k int) [][]string {
+	row := func(name string, r CartRecall) []string {
+		return []string{name, fmt.Sprintf("%.4f", r.Alone), fmt.Sprintf("%.4f", r.WithUser), fmt.Sprintf("%.4f", r.Popularity)}
+	}
+	rows := [][]string{{fmt.Sprint("recall@", k), "model", "with the user", "popularity"}, row("cart", c.Recall)}
+	if c.LiveRecall != nil {
+		rows = append(rows, row("cart, live", *c.LiveRecall))
+	}
+	return rows
+}
+
+// tables returns that of the users' lists, and perhaps that of the carts.
+func (r *Recommender) tables() [][][]string {
+	if r.Carts == nil {
+		return [][][]string{r.rows()}
+	}
+	return [][][]string{r.rows(), r.Carts.rows(r.K)}
+}
+
 // actionsShown bounds the actions in the notes.
 const actionsShown = 8
 
@@ -93,8 +129,13 @@ func (r *Recommender) notes() (notes []string) {
 	} else {
 		notes = []string{
 			fmt.Sprintf("these scores are from before the model trained on the newest events, and were measured on %s of them", show.Grouped(r.Events)),
-			"the last three columns are recalls, and a bare id lacks the events since its counts were taken",
-			"live lists count all events at once, as serve --events does"}
+			"repeat, first time and new user are recalls, and a bare id lacks the events since its counts were taken"}
+	}
+	if r.Events > 0 && slices.ContainsFunc(r.Methods, func(m Lists) bool { return m.Method == ServedLive }) {
+		notes = append(notes, "live lists are those of serve --events, without an update during the newest events")
+	}
+	if c := r.Carts; c != nil {
+		notes = append(notes, fmt.Sprintf("each of %s carts is a part of a basket, and its list should have another item of it", show.Grouped(c.Events)))
 	}
 	var actions []string
 	recalls := r.Methods[0].RecallOfAction
@@ -111,8 +152,11 @@ func (r *Recommender) notes() (notes []string) {
 }
 
 func (r *Recommender) lines() (lines []string) {
-	if r.Events > 0 {
-		lines = append(show.Columns("lrrrrrr", r.rows()), "")
+	for _, rows := range r.tables() {
+		if r.Events > 0 {
+			lines = append(lines, show.Columns("l"+strings.Repeat("r", len(rows[0])-1), rows)...)
+			lines = append(lines, "")
+		}
 	}
 	return append(lines, show.Wrap(strings.Join(r.notes(), "; "), 80)...)
 }

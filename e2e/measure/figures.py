@@ -10,6 +10,7 @@ from math import ceil
 from pathlib import Path
 from statistics import median
 
+import carts
 import containers
 import generated
 import headline
@@ -154,7 +155,7 @@ def require_idle_cores() -> None:
 
 RACES = (headline.million, headline.tail, headline.five_million, headline.kuairand, headline.movielens)
 TIMED = (*RACES, processes, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
-UNTIMED = (budgets, sizes, published, batches, logs.logs, rankers.rankers, ranking.ranking, updates.updates)
+UNTIMED = (budgets, sizes, published, batches, logs.logs, carts.carts, rankers.rankers, ranking.ranking, updates.updates)
 INPUTS = (containers.containers, new_items.new_items)
 SEARCHES = (shapes, autoint)
 LONG = (life.life, replay.nights, long_tail.ten_million, long_tail.hundred_million)

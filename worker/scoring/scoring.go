@@ -128,7 +128,7 @@ type Query struct {
 	// Boosts favor some items. Limit has, by column of the catalog, how many items may share a value.
 	Boosts []Boost
 	Limit  map[string]int
-	// Like lists items, such as those of a cart, to which the result is similar.
+	// Like lists items, such as those of a cart. The result has the items of the same baskets, or else similar ones.
 	Like []string
 	// Ranker, if set, scores the best candidates and decides their order. It takes the item's columns from the catalog.
 	Ranker *Model

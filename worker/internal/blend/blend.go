@@ -1,5 +1,5 @@
 // Package blend puts the items for a user into their final order. It takes candidates from the towers, the neighbors, recent
-// popularity and the user's own history, and scores them with a linear model that is fitted on held-out events.
+// popularity, the user's own history and the companions of a cart, and scores them with a linear model that is fitted on held-out events.
 // Training measures it with the code that serves it.
 package blend
 
@@ -37,7 +37,23 @@ const (
 	onlyLive
 	// trend is the first of one input for each of events.HalfLives.
 	trend
-	inputs = trend + len(events.HalfLives)
+)
+
+// The inputs that blends with job.TrendWeights lack.
+const (
+	// With live counts, these three are total, Recent and latest as the model has stored them. The neighbors and the cosines have
+	// the popularity of that time in them, so only counts of the same age can cancel it.
+	storedTotal = trend + len(events.HalfLives) + iota
+	storedRecent
+	storedLatest
+	// seenRise is how much Recent has risen since then, for an item of the history. Habits depend less on other users.
+	seenRise
+	// These need a cart.
+	cartCosine
+	companions
+	closestCompanion
+	cartNeighbors
+	inputs
 )
 
 // Input is one that a ranker can read.
@@ -70,30 +86,56 @@ var Named = []Input{
 type Weights = [inputs]float32
 
 // Blend has the weights of each situation.
-type Blend [job.TrendWeights / inputs]Weights
+type Blend [job.CartWeights / inputs]Weights
 
-// situation tells guests from users with a history, and live counts from those of the model alone, of which the short ones
-// are soon out of date.
-func situation(guest, live bool) (n int) {
-	if guest {
-		n = 1
+// A situation is a sum of these. Live counts have weights of their own, because the model's short ones are soon out of date.
+const (
+	asGuest = 1 << iota
+	withLive
+	withCart
+)
+
+func (q *Query) situation(live bool) (n int) {
+	if len(q.History) == 0 {
+		n += asGuest
 	}
 	if live {
-		n += 2
+		n += withLive
+	}
+	if len(q.Cart) > 0 {
+		n += withCart
 	}
 	return n
 }
 
-// personal returns a blend that gives guests recent popularity.
-func personal(w Weights) Blend { return Blend{w, {Recent: 1}, w, {Recent: 1}} }
+// always returns a blend with the same weights in all situations.
+func always(w Weights) (b Blend) {
+	for i := range b {
+		b[i] = w
+	}
+	return b
+}
 
-// WeightsOf returns those of a job, or plausible ones if none are fitted yet.
+// personal returns a blend that gives guests without a cart recent popularity.
+func personal(w Weights) Blend {
+	b := always(w)
+	b[asGuest], b[asGuest+withLive] = Weights{Recent: 1}, Weights{Recent: 1}
+	return b
+}
+
+// WeightsOf returns those of a job, or plausible ones where none are fitted yet.
 func WeightsOf(e *job.Events) Blend {
-	w := Weights{Cosine: 4, Neighbors: 0.2, Recent: 0.4, ownSlow: 0.5}
-	copy(w[:], e.Blend)
+	w, width := Weights{Cosine: 4, Neighbors: 0.2, Recent: 0.4, ownSlow: 0.5}, inputs
+	if len(e.Blend) < job.CartWeights {
+		width = storedTotal
+	}
+	copy(w[:width], e.Blend)
 	b := personal(w)
-	for i := range len(e.Blend) / inputs {
-		copy(b[i][:], e.Blend[i*inputs:])
+	for i := withCart; i < len(b); i++ {
+		b[i] = Weights{companions: 0.5, closestCompanion: 0.3, cartNeighbors: 0.1, cartCosine: 1, Recent: 0.1, Cosine: 1, ownSlow: 0.5}
+	}
+	for i := range len(e.Blend) / width {
+		copy(b[i][:width], e.Blend[i*width:])
 	}
 	return b
 }
@@ -172,7 +214,10 @@ type Query struct {
 	// History has numbers of items, oldest first. Vector is that of the user's tower.
 	History []int32
 	Vector  []float32
-	K       int
+	// Cart has numbers of items with which the listed ones should go, and CartVector is their Direction. Both may be empty.
+	Cart       []int32
+	CartVector []float32
+	K          int
 	// Seen and Unseen allow the items of the history, and the others.
 	Seen, Unseen bool
 	// Among has the places that may be listed. Allows, unless it is nil, bars some more.
@@ -188,12 +233,13 @@ func (q *Query) admits(place int) bool {
 	return q.Among.Has(place) && (q.Allows == nil || q.Allows(place))
 }
 
-// tally is what a history says of an item.
+// tally is what a history and a cart say of an item.
 type tally struct {
 	place     int32
 	taken     bool
 	neighbors [2]float32
 	own       [4]float32
+	cart      cartTally
 }
 
 // tallies has the position in all of each place. The first one stays empty.
@@ -245,11 +291,18 @@ type Candidate struct {
 	untried, live bool
 }
 
-func (q *Query) asksTowers() bool { return q.Unseen && len(q.History) > 0 }
+func (q *Query) asksTowers() bool { return q.Unseen && !q.anonymous() }
+
+// anonymous reports whether there is nothing to go by but popularity.
+func (q *Query) anonymous() bool { return len(q.History)+len(q.Cart) == 0 }
 
 // towersQuery leaves out the items without events. They were never negatives, so their cosines are too high.
 func (b *Blender) towersQuery(q *Query, allows func(place int) bool) nearest.Query {
-	return nearest.Query{Vector: q.Vector, Among: q.Among.And(b.chosen), Allows: allows}
+	vector := q.Vector
+	if len(q.Cart) > 0 {
+		vector = q.CartVector
+	}
+	return nearest.Query{Vector: vector, Among: q.Among.And(b.chosen), Allows: allows}
 }
 
 // searchedTogether is how many queries share a pass over the vectors, which takes longer than the products of one.
@@ -298,6 +351,9 @@ func (b *Blender) Candidates(q Query) []Candidate {
 	}
 	places = append(places, events.Best(near, max(fromNeighbors, q.K), func(place int32) float32 { return t.of(place).neighbors[0] })...)
 	places = append(places, events.Best(own, max(fromHistory, q.K), func(place int32) float32 { return t.of(place).own[0]/5 + t.of(place).own[1] })...)
+	if len(q.Cart) > 0 {
+		places = append(places, b.tallyCart(t, q.Cart, max(fromCompanions, q.K), allows)...)
+	}
 	var live *present
 	if q.Live != nil { // only now, so that events do not wait for the search of the towers
 		q.Live.mu.RLock()
@@ -323,18 +379,32 @@ func (b *Blender) Candidates(q Query) []Candidate {
 
 func (b *Blender) candidate(q *Query, live *present, t *tally, scale [2]float32) Candidate {
 	number := b.numberAt[t.place]
-	counted := b.stored(number)
+	stored := b.stored(number)
+	counted := stored
 	if live != nil {
-		counted = live.countsOf(b.numbers.Key(number), &counted)
+		counted = live.countsOf(b.numbers.Key(number), &stored)
 	}
 	c := Candidate{Place: t.place, untried: counted[ofTotal] == 0 && t.own[0] == 0, live: live != nil}
 	x := &c.Inputs
 	counted.put(x, b.counts.Span != nil)
-	if len(q.History) == 0 {
+	if q.anonymous() {
 		return c
+	}
+	if live != nil {
+		stored.putStored(x)
+	}
+	if live != nil && t.own[0] > 0 {
+		x[seenRise] = x[Recent] - x[storedRecent]
 	}
 	if counted[ofTotal] > 0 && !b.Chosen(int(t.place)) {
 		x[onlyLive] = 1
+	}
+	if len(q.Cart) > 0 {
+		t.cart.put(x, len(q.Cart))
+		x[cartCosine] = kernel.Dot(q.CartVector, b.index.Vector(int(t.place)))
+	}
+	if len(q.History) == 0 {
+		return c
 	}
 	x[Cosine] = kernel.Dot(q.Vector, b.index.Vector(int(t.place)))
 	for k, share := range t.neighbors {
@@ -362,7 +432,7 @@ func (c *Candidate) score(w *Weights) (sum float32) {
 
 // Order returns the best of a query's candidates.
 func (q Query) Order(all []Candidate, b Blend) []nearest.Hit {
-	w := b[situation(len(q.History) == 0, len(all) > 0 && all[0].live)]
+	w := b[q.situation(len(all) > 0 && all[0].live)]
 	hits := make([]nearest.Hit, len(all))
 	lowest, untried := float32(math.Inf(1)), float32(math.Inf(-1))
 	for i := range all {

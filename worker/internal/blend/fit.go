@@ -17,12 +17,55 @@ type Example struct {
 // ridge pulls the weights toward those that the fit begins with.
 const ridge = 1.0
 
-// fitting finds weights that stay near a prior. Those from positive on never fall below 0, so that more users never harm an item.
+// fitting finds weights that stay near a prior, and never fall below those of least.
 type fitting struct {
-	prior    Weights
-	positive int
+	prior, least Weights
 	// With fewer than trusted examples, the weights move only part of the way from prior.
 	trusted int
+}
+
+// leastOf returns the lower bounds of the weights in a situation. guest has the weights of guests with live counts.
+//
+// More users never harm an item in a guest's list, through its trends, or through live counts. A user's list follows those at least
+// as much as a guest's does. The fit alone would not see to that, because the held-out events of a steady log have no item that rises.
+func leastOf(situation int, guest Weights) (least Weights) {
+	if situation&^withLive == asGuest {
+		return least
+	}
+	for i := range least {
+		least[i] = float32(math.Inf(-1))
+	}
+	clear(least[trend:storedTotal])
+	if situation&withCart != 0 { // what goes with a cart depends little on the hour
+		guest = Weights{}
+	}
+	if situation&withLive != 0 {
+		copy(least[total:latest+1], guest[total:])
+		copy(least[trend:storedTotal], guest[trend:])
+		least[shortRecent] = 0
+	}
+	return least
+}
+
+// raised returns weights within the bounds. What a live count gains is taken from a stored one, so that the scores stay about
+// the same until an item rises.
+func raised(w, least Weights) Weights {
+	for i := range w {
+		if w[i] >= least[i] {
+			continue
+		}
+		gain := least[i] - w[i]
+		w[i] = least[i]
+		switch i {
+		case total:
+			w[storedTotal] -= gain
+		case latest:
+			w[storedLatest] -= gain
+		default:
+			w[storedRecent] -= gain
+		}
+	}
+	return w
 }
 
 // fit maximizes the likelihood of a softmax over each example's candidates, by Newton's method from w on.
@@ -105,9 +148,7 @@ func (f fitting) solve(a *[inputs][inputs]float64, gradient *[inputs]float64, w 
 				rest -= float64(a[max(i, j)][min(i, j)] * step[j])
 			}
 			step[i] += rest / a[i][i]
-			if i >= f.positive {
-				step[i] = min(step[i], float64(w[i]))
-			}
+			step[i] = min(step[i], float64(w[i])-float64(f.least[i]))
 		}
 		if slices.EqualFunc(before[:], step[:], func(a, b float64) bool { return math.Abs(a-b) < 1e-7 }) {
 			break

@@ -25,9 +25,9 @@ func TestFitFindsTheWeightsThatChose(t *testing.T) {
 		}
 	}
 	prior := WeightsOf(&job.Events{})[0]
-	f := fitting{prior: prior, positive: trend, trusted: 1}
+	f := fitting{prior: prior, least: leastOf(0, Weights{}), trusted: 1}
 	for i, got := range f.fit(examples, prior) {
-		if math.Abs(float64(got-want[i])) > 0.15 || i >= trend && got < 0 {
+		if math.Abs(float64(got-want[i])) > 0.15 || got < f.least[i] {
 			t.Errorf("weight %d is %v, want %v", i, got, want[i])
 		}
 	}

@@ -44,6 +44,13 @@ func (c *counts) put(x *Weights, trends bool) {
 	}
 }
 
+// putStored writes the inputs that stand for the model's own counts beside live ones.
+func (c *counts) putStored(x *Weights) {
+	x[storedTotal] = quickLog(c[ofTotal] + 1)
+	x[storedRecent] = quickLog(c[ofRecent] + 0.1)
+	x[storedLatest] = quickLog(c[ofLatest] + 0.1)
+}
+
 // mantissaLogs has the logarithms of 1 to 2 in equal steps.
 var mantissaLogs = func() (logs [257]float32) {
 	for i := range logs {

@@ -20,6 +20,7 @@ type Towers = func(*dataset.Batch) ([]float32, error)
 // budget and the publishing gate all measure with it.
 type Trial struct {
 	job     *job.Job
+	folder  *events.Folder
 	about   events.About
 	catalog *dataset.Catalog
 	steps   []events.Step
@@ -31,7 +32,7 @@ func NewTrial(ctx context.Context, j *job.Job, location string) (*Trial, error) 
 	if err != nil {
 		return nil, err
 	}
-	t := &Trial{job: j}
+	t := &Trial{job: j, folder: f}
 	if t.steps, err = f.HeldOut(ctx); err != nil {
 		return nil, err
 	}
@@ -53,10 +54,13 @@ func (t *Trial) Len() (n int) {
 // question is a held-out choice, with the candidates of its list.
 type question struct {
 	Query
-	user uint64
-	time int64
-	// ofGuest are the candidates of a user without a history.
+	user   uint64
+	choice []events.Event
+	// guest is the query without the user, and ofGuest has its candidates.
+	guest               Query
 	candidates, ofGuest []Candidate
+	// byTowers says that the question has a cart which a server would answer with the nearest vectors.
+	byTowers bool
 	// right is the place of its item, or -1.
 	right   int
 	weight  float32
@@ -73,6 +77,8 @@ type asking struct {
 	step   events.Step
 	counts *events.Counts
 	towers Towers
+	// everything has all places of the catalog.
+	everything nearest.Set
 }
 
 // eachStep calls f for some steps. With final, all of them get the counts of the artifact.
@@ -88,7 +94,7 @@ func (t *Trial) eachStep(ctx context.Context, towers Towers, steps []events.Step
 			return err
 		}
 		b := New(t.job.Spec.Data, counts, index, func(place int) string { return t.catalog.Cell(place, 0) })
-		if err := f(&asking{b, t.job, step, counts, towers}); err != nil {
+		if err := f(&asking{b, t.job, step, counts, towers, nearest.AllOf(index.Len())}); err != nil {
 			return err
 		}
 	}
@@ -120,7 +126,7 @@ func (a *asking) ask(before []question) ([]question, error) {
 		var read []events.Event
 		all[i], read = a.questionOf(held, weights)
 		all[i].own = a.ownItems(read, popular, k)
-		all[i].ofGuest = ofGuest
+		all[i].guest, all[i].ofGuest = guest, ofGuest
 		open = append(open, &all[i])
 		histories = append(histories, slices.Clone(events.Last(read, events.TowerEvents(a.job))))
 	}
@@ -166,7 +172,32 @@ func (a *asking) findCandidates(batch []*question, histories [][]events.Event) e
 	return nil
 }
 
-// replay gives the step's questions the candidates of a server that has been sent all earlier choices.
+// searchAgain lets the towers search for both queries of some questions, among the items that the step's counts have.
+func (a *asking) searchAgain(all []question) {
+	var queries []*Query
+	for i := range all {
+		for _, q := range []*Query{&all[i].Query, &all[i].guest} {
+			q.Among, q.near = a.chosen, nil
+			queries = append(queries, q)
+		}
+	}
+	a.searchTowers(queries)
+}
+
+// answer gives both queries of a question their candidates. live may be nil.
+func (a *asking) answer(q *question, live *Live) {
+	candidates := func(q Query) []Candidate {
+		if q.Live = live; live != nil {
+			q.Among = a.everything
+		}
+		return slices.DeleteFunc(a.Candidates(q), func(c Candidate) bool { return c.untried })
+	}
+	q.candidates, q.ofGuest = candidates(q.Query), candidates(q.guest)
+	q.byTowers = len(q.Cart) > 0 && !a.Accompanies(q.Cart)
+}
+
+// replay gives questions of this step and of later ones the candidates of a server that has the step's counts, and has been sent
+// all choices since. It gets no update meanwhile, so its neighbors age as they do in service.
 func (a *asking) replay(ctx context.Context, all []question) error {
 	live := NewLive(a.counts)
 	if live == nil {
@@ -180,23 +211,17 @@ func (a *asking) replay(ctx context.Context, all []question) error {
 	for i := range all {
 		byTime[i] = &all[i]
 	}
-	slices.SortFunc(byTime, func(a, b *question) int { return cmp.Compare(a.time, b.time) })
+	slices.SortFunc(byTime, func(a, b *question) int { return cmp.Compare(a.choice[0].Time, b.choice[0].Time) })
 	weights := a.counts.Weights(a.job.Spec.Data.Events)
-	everything := nearest.AllOf(a.index.Len())
-	candidates := func(q Query) []Candidate {
-		q.Live = live
-		q.Among = everything
-		return slices.DeleteFunc(a.Candidates(q), func(c Candidate) bool { return c.untried })
-	}
+	a.searchAgain(all)
 	for _, q := range byTime {
 		var sent []Choice
-		for ; len(stream) > 0 && stream[0].Time < q.time; stream = stream[1:] {
+		for ; len(stream) > 0 && stream[0].Time < q.choice[0].Time; stream = stream[1:] {
 			e := stream[0]
 			sent = append(sent, Choice{User: e.User, Item: a.ids.Key(a.counts.ID(e.Item)), Time: e.Time, Weight: min(1, weights[e.Action]) * float32(e.Users)})
 		}
 		live.Add(sent)
-		q.candidates = candidates(q.Query)
-		q.ofGuest = candidates(Query{K: q.K, Unseen: true})
+		a.answer(q, live)
 	}
 	return ctx.Err()
 }
@@ -204,7 +229,7 @@ func (a *asking) replay(ctx context.Context, all []question) error {
 // questionOf also returns the events of the history that the model reads.
 func (a *asking) questionOf(held events.Query, weights []float32) (q question, read []events.Event) {
 	task, item, hidden := a.job.Spec.Data.Retrieval(), held.Choice[0].Item, map[int]bool{}
-	q = question{user: held.User, time: held.Choice[0].Time, right: a.Place(item), weight: events.Heaviest(held.Choice, weights), kind: report.FirstTime}
+	q = question{user: held.User, choice: held.Choice, right: a.Place(item), weight: events.Heaviest(held.Choice, weights), kind: report.FirstTime}
 	// Items without earlier events are misses: the catalog may list them only because they are about to be chosen.
 	q.Query = Query{K: task.K, Seen: task.Repeats, Unseen: true, Among: a.chosen, Allows: func(place int) bool { return !hidden[place] }}
 	for _, e := range held.Choice {

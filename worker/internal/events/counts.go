@@ -125,6 +125,8 @@ func (w *piece) count(ctx context.Context, step int) error {
 	}
 	sums := huge.Make[sums](w.names.Len())
 	var links []link
+	var baskets []basketLine
+	var own []weighed
 	// The counts of a step serve only its queries, which need the neighbors of their own histories.
 	wanted := slices.Repeat([]bool{name == CountsFile}, w.names.Len())
 	sampled := false
@@ -138,6 +140,7 @@ func (w *piece) count(ctx context.Context, step int) error {
 				wanted[e.Item] = true
 			}
 		}
+		own = own[:0]
 		for _, c := range choices {
 			if c.Newest && c.Time >= until {
 				continue
@@ -145,6 +148,15 @@ func (w *piece) count(ctx context.Context, step int) error {
 			counts := p.add(parts, c)
 			if c.Time < p.NeighborsFrom || len(links) == 2*neighborEvents {
 				continue
+			}
+			for _, e := range c.events { // items that were viewed one by one may be bought together
+				if e.Newest && e.Time >= until {
+					continue
+				}
+				own = append(own, weighed{Event: e})
+				if counts {
+					own[len(own)-1].weight = float32(p.weight(e.Time, neighborLife)) * w.weights[e.Action]
+				}
 			}
 			if n := int32(len(links)); c.Time != before {
 				l, before = link{from: max(first, n-predecessors), visit: n, visits: l.visits + 1}, c.Time
@@ -158,6 +170,10 @@ func (w *piece) count(ctx context.Context, step int) error {
 			}
 			links = append(links, l)
 		}
+		for i := 0; i < len(own) && !p.Timed(); i++ { // without times, all of a user's items are one basket
+			own[i].Time = 0
+		}
+		baskets = appendBaskets(baskets, own)
 		for item, of := range parts { // each goes to other sums, so their order does not matter
 			sums[item].add(of)
 		}
@@ -176,48 +192,69 @@ func (w *piece) count(ctx context.Context, step int) error {
 			item.Trend[k] = users.count()
 		}
 	}
+	if err := counted.findCompanions(ctx, baskets, wanted); err != nil {
+		return err
+	}
 	if err := counted.findNeighbors(ctx, links, wanted); err != nil {
 		return err
 	}
 	return w.Folder.create(ctx, name, counted.write)
 }
 
-// findNeighbors adds up one item's neighbors at a time, so that the pairs are never all in memory. Predecessors count half.
+// findNeighbors adds up those of the wanted items. Predecessors count half.
 func (c *Counted) findNeighbors(ctx context.Context, links []link, wanted []bool) error {
-	last, previous := slices.Repeat([]int32{-1}, len(c.Items)), make([]int32, len(links))
-	for i, l := range links {
-		previous[i], last[l.item] = last[l.item], int32(i)
+	itemAt := func(i int) int32 { return links[i].item }
+	found, err := strongest(ctx, wanted, len(links), itemAt, func(i int32, add func(other int32, weight float32)) {
+		l := links[i]
+		for _, earlier := range links[l.from:l.visit] {
+			add(earlier.item, l.weight*visitWeights[l.visits-earlier.visits]/2)
+		}
+		next := links[i:min(len(links), int(i)+predecessors+1)]
+		at := slices.IndexFunc(next, func(later link) bool { return later.visit > i })
+		for k := int(i) + at; at >= 0 && k < len(links) && links[k].from <= i; k++ {
+			add(links[k].item, links[k].weight*visitWeights[links[k].visits-l.visits])
+		}
+	})
+	for item, neighbors := range found {
+		c.Items[item].Neighbors = neighbors
 	}
-	sums := make([]float64, len(c.Items))
+	return err
+}
+
+// strongest returns for each wanted item the others with the largest shares of what its events credit. There are n events, and
+// credit adds the pairs of one. It adds up one item at a time, so that the pairs are never all in memory.
+func strongest(ctx context.Context, wanted []bool, n int, itemAt func(event int) int32, credit func(event int32, add func(other int32, weight float32))) ([][]Neighbor, error) {
+	if n == 0 {
+		return nil, nil
+	}
+	last, previous := slices.Repeat([]int32{-1}, len(wanted)), make([]int32, n)
+	for i := range n {
+		previous[i], last[itemAt(i)] = last[itemAt(i)], int32(i)
+	}
+	all, sums := make([][]Neighbor, len(wanted)), make([]float64, len(wanted))
 	var found []Neighbor
-	for item := 0; item < len(c.Items) && ctx.Err() == nil; item++ {
+	var total float64
+	add := func(other int32, weight float32) {
+		if sums[other] == 0 && weight > 0 {
+			found = append(found, Neighbor{Item: other})
+		}
+		sums[other] += float64(weight)
+		total += float64(weight)
+	}
+	for item := 0; item < len(wanted) && ctx.Err() == nil; item++ {
 		if !wanted[item] {
 			continue
 		}
-		total := float64(neighborPrior)
-		add := func(other int32, weight float32) {
-			if sums[other] == 0 && weight > 0 {
-				found = append(found, Neighbor{Item: other})
-			}
-			sums[other], total = sums[other]+float64(weight), total+float64(weight)
-		}
+		found, total = found[:0], neighborPrior
 		for i := last[item]; i >= 0; i = previous[i] {
-			l := links[i]
-			for _, earlier := range links[l.from:l.visit] {
-				add(earlier.item, l.weight*visitWeights[l.visits-earlier.visits]/2)
-			}
-			next := links[i:min(len(links), int(i)+predecessors+1)]
-			at := slices.IndexFunc(next, func(later link) bool { return later.visit > i })
-			for k := int(i) + at; at >= 0 && k < len(links) && links[k].from <= i; k++ {
-				add(links[k].item, links[k].weight*visitWeights[links[k].visits-l.visits])
-			}
+			credit(i, add)
 		}
-		for k, n := range found {
-			found[k].Share, sums[n.Item] = float32(sums[n.Item]/total), 0
+		for k, other := range found {
+			found[k].Share, sums[other.Item] = float32(sums[other.Item]/total), 0
 		}
-		c.Items[item].Neighbors, found = Best(found, neighborsMax, func(n Neighbor) float32 { return n.Share }), found[:0]
+		all[item] = Best(found, neighborsMax, func(n Neighbor) float32 { return n.Share })
 	}
-	return ctx.Err()
+	return all, ctx.Err()
 }
 
 // Best returns the k elements with the highest scores, the best first. Of equal ones, the earlier wins.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"iter"
 	"math"
+	"slices"
 	"unsafe"
 )
 
@@ -22,7 +23,8 @@ type Counted struct {
 type Item struct {
 	ID string
 	Popularity
-	Neighbors []Neighbor
+	// Neighbors are chosen shortly before or after it, and Companions at the same time.
+	Neighbors, Companions []Neighbor
 }
 
 // Popularity has the counts of an item.
@@ -47,6 +49,14 @@ func appendCount(b []byte, x float32) []byte {
 	return binary.LittleEndian.AppendUint32(b, math.Float32bits(x))
 }
 
+func appendNeighbors(b []byte, all []Neighbor) []byte {
+	b = binary.AppendUvarint(b, uint64(len(all)))
+	for _, n := range all {
+		b = appendCount(binary.AppendUvarint(b, uint64(n.Item)), n.Share)
+	}
+	return b
+}
+
 func (c *Counted) write(w io.Writer) error {
 	b := binary.AppendUvarint(nil, uint64(len(c.Actions)))
 	for _, action := range c.Actions {
@@ -56,10 +66,7 @@ func (c *Counted) write(w io.Writer) error {
 	for i := 0; i < len(c.Items) && err == nil; i++ {
 		item := &c.Items[i]
 		b = appendCount(appendCount(appendCount(appendText(b[:0], item.ID), item.Total), item.Recent), item.Latest)
-		b = binary.AppendUvarint(b, uint64(len(item.Neighbors)))
-		for _, n := range item.Neighbors {
-			b = appendCount(binary.AppendUvarint(b, uint64(n.Item)), n.Share)
-		}
+		b = appendNeighbors(b, item.Neighbors)
 		_, err = w.Write(b)
 	}
 	if err != nil || c.Span == nil {
@@ -71,6 +78,11 @@ func (c *Counted) write(w io.Writer) error {
 		for _, users := range c.Items[i].Trend {
 			b = appendCount(b, users)
 		}
+		_, err = w.Write(b)
+	}
+	hasBaskets := slices.ContainsFunc(c.Items, func(item Item) bool { return len(item.Companions) > 0 })
+	for i := 0; i < len(c.Items) && hasBaskets && err == nil; i++ {
+		b = appendNeighbors(b[:0], c.Items[i].Companions)
 		_, err = w.Write(b)
 	}
 	return err
@@ -90,9 +102,11 @@ type Counts struct {
 	Actions []string
 	Span    *Span
 
-	// file was checked when it was parsed. starts says where each item begins, and trends is its last part.
+	// file was checked when it was parsed. starts says where each item begins, and trends is the part that follows them.
 	file, trends []byte
 	starts       []int
+	// companions says where those of each item begin. It is empty for a log without baskets.
+	companions []int
 }
 
 // The sizes of one count, of those that follow an id, and of an item's Trend.
@@ -118,6 +132,13 @@ func parseCounts(file []byte) (*Counts, error) {
 	c.Span = &Span{int64(binary.LittleEndian.Uint64(d.bytes(8))), int64(binary.LittleEndian.Uint64(d.bytes(8)))}
 	c.trends = d.rest
 	d.skipCounts(c.Len() * len(HalfLives))
+	if len(d.rest) > 0 {
+		c.companions = make([]int, c.Len())
+	}
+	for i := range c.companions {
+		c.companions[i] = len(file) - len(d.rest)
+		d.skipNeighbors(d.length(), c.Len())
+	}
 	return c, d.err
 }
 
@@ -189,18 +210,31 @@ func (c *Counts) Trend(item int32, halfLife int) float32 {
 // Neighbors returns those of an item. One that is newer than the counts has none.
 func (c *Counts) Neighbors(item int32) iter.Seq[Neighbor] {
 	return func(yield func(Neighbor) bool) {
-		if int(item) >= c.Len() {
+		if int(item) < c.Len() {
+			_, rest := c.entry(item)
+			eachNeighbor(rest[ownBytes:], yield)
+		}
+	}
+}
+
+// Companions returns those of an item. One that is newer than the counts has none.
+func (c *Counts) Companions(item int32) iter.Seq[Neighbor] {
+	return func(yield func(Neighbor) bool) {
+		if int(item) < len(c.companions) {
+			eachNeighbor(c.file[c.companions[item]:], yield)
+		}
+	}
+}
+
+// eachNeighbor decodes a list that skipNeighbors has checked.
+func eachNeighbor(list []byte, yield func(Neighbor) bool) {
+	n, size := binary.Uvarint(list)
+	list = list[size:]
+	for range n {
+		other, size := binary.Uvarint(list)
+		if !yield(Neighbor{int32(other), countAt(list[size:])}) {
 			return
 		}
-		_, rest := c.entry(item)
-		n, size := binary.Uvarint(rest[ownBytes:])
-		rest = rest[ownBytes+size:]
-		for range n {
-			other, size := binary.Uvarint(rest)
-			if !yield(Neighbor{int32(other), countAt(rest[size:])}) {
-				return
-			}
-			rest = rest[size+countBytes:]
-		}
+		list = list[size+countBytes:]
 	}
 }

@@ -133,7 +133,7 @@ func TestAnUpdateSkipsWhatTheModelHas(t *testing.T) {
 
 func itemsOf(c *Counts) (all []Item) {
 	for n := range int32(c.Len()) {
-		all = append(all, Item{c.ID(n), c.Popularity(n), slices.Collect(c.Neighbors(n))})
+		all = append(all, Item{c.ID(n), c.Popularity(n), slices.Collect(c.Neighbors(n)), slices.Collect(c.Companions(n))})
 	}
 	return all
 }
@@ -152,6 +152,41 @@ func TestEarlyCountsLackTheNewestEvents(t *testing.T) {
 	want := []string{"a 1 0.00", "a>b 1/7.0", "a>c 1/7.0", "b 1 0.00", "b>a 1/11.0", "c 1 0.00", "c>a 1/11.0", "d 2 2.00"}
 	if slices.Sort(got); !slices.Equal(got, want) || queries.Len() != 1 {
 		t.Errorf("got %q and %d queries, want %q and one", got, queries.Len(), want)
+	}
+}
+
+func TestCompanionsAreChosenAtOneTime(t *testing.T) {
+	var lines []string
+	for _, e := range []struct {
+		minute             int
+		user, item, action string
+	}{
+		{0, "u", "a", "view"}, {1, "u", "b", "view"}, {2, "u", "c", "view"}, {3, "u", "a", "buy"}, {3, "u", "b", "buy"}, {3, "u", "d", "shown"},
+		{3, "v", "e", "view"}, {3, "v", "e", "buy"}, {4, "w", "c", "buy"}, {5, "w", "e", "buy"},
+		{6, "x", "c", "buy"}, {6, "x", "f", "buy"}, // held out
+	} {
+		lines = append(lines, fmt.Sprintf("%s,%s,%d,%s", e.user, e.item, 1_700_000_000+60*e.minute, e.action))
+	}
+	_, f := records(t, nil, []string{"spec.data.events.actions={shown: 0}"}, lines)
+	pairs := func(c *Counts) (all []string) {
+		for _, item := range itemsOf(c) {
+			for _, other := range item.Companions {
+				all = append(all, item.ID+c.ID(other.Item))
+			}
+		}
+		slices.Sort(all)
+		return all
+	}
+	step := must(f.HeldOut(t.Context()))[0]
+	if got := pairs(must(step.Counts(t.Context(), true))); !slices.Equal(got, []string{"ab", "ba", "cf", "fc"}) {
+		t.Errorf("the model has the pairs %q", got)
+	}
+	if got := pairs(must(step.Counts(t.Context(), false))); slices.Contains(got, "cf") {
+		t.Errorf("the counts before the held-out basket have the pairs %q", got)
+	}
+	_, updated := records(t, f, []string{"spec.data.events.actions={shown: 0}"}, []string{"y,a,1700000500,buy", "y,g,1700000500,buy"})
+	if got := pairs(must(updated.counts(t.Context(), CountsFile))); !slices.Equal(got, []string{"ab", "ag", "ba", "cf", "fc", "ga"}) {
+		t.Errorf("an update has the pairs %q", got)
 	}
 }
 
@@ -271,7 +306,7 @@ func TestBadLogs(t *testing.T) {
 
 func FuzzFiles(f *testing.F) {
 	var counts bytes.Buffer
-	must(0, (&Counted{[]string{""}, []Item{{ID: "a", Popularity: Popularity{Total: 1}, Neighbors: []Neighbor{{0, 0.5}}}}, &Span{1, 2}}).write(&counts))
+	must(0, (&Counted{[]string{""}, []Item{{ID: "a", Popularity: Popularity{Total: 1}, Neighbors: []Neighbor{{0, 0.5}}, Companions: []Neighbor{{0, 0.25}}}}, &Span{1, 2}}).write(&counts))
 	f.Add(counts.Bytes(), appendUser(nil, 7, []Event{{Time: -5}, {Time: 9, Newest: true}}))
 	f.Fuzz(func(t *testing.T, counts, file []byte) {
 		c, err := parseCounts(counts)

@@ -11,7 +11,7 @@ import (
 )
 
 // The held-out choices are divided into a few steps by their time. Each is measured with the counts from just before it,
-// which are about as old as those of a model in service.
+// which are about as old as those of a model in service. A server with live events is measured with the counts of the first step.
 
 // stepShare is about the share of a log's choices in one step.
 const stepShare, stepsMax = 0.02, 5
@@ -75,10 +75,13 @@ func (f *Folder) HeldOut(ctx context.Context) (steps []Step, err error) {
 // Len is the number of queries.
 func (s Step) Len() int { return len(s.entries) }
 
+// User returns the key of a query's user.
+func (s Step) User(i int) uint64 { return s.file.Key(s.entries[i]) }
+
 // Query returns one of them.
 func (s Step) Query(i int) (q Query, err error) {
 	entry := s.entries[i]
-	q.User = s.file.Key(entry)
+	q.User = s.User(i)
 	if q.Choice, err = s.file.At(entry); err != nil {
 		return q, err
 	}
@@ -121,12 +124,12 @@ type Sent struct {
 	User, Users uint64
 }
 
-// Stream returns the choices of the step by their time. It needs counts of the folder that have a Span.
+// Stream returns the choices of the step and of all later ones, by their time. It needs counts of the folder that have a Span.
 func (s Step) Stream(ctx context.Context, c *Counts) (all []Sent, err error) {
 	err = s.folder.read(ctx, streamFile, func(r io.Reader) error {
 		return c.eachUser(r, func(user uint64, choices []Event) error {
 			for _, e := range choices {
-				if !s.Knows(e) && e.Time < s.folder.stepBegins(s.number+1) {
+				if !s.Knows(e) {
 					all = append(all, Sent{e, user, s.folder.streamShare()})
 				}
 			}

@@ -214,11 +214,13 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	if err := names.write(sum); err != nil {
 		return err
 	}
-	// A job that e942a15f has begun names its folder by the first part of the digest.
+	// A job that e942a15f or ea20514e has begun names its folder by the first parts of the digest.
 	first := fmt.Sprintf("%.16x", sum.Sum(nil))
 	fmt.Fprintln(sum, "fathom events 2", weightsOf(names.Actions, d.Events), removed)
-	if at.Folder.Digest = fmt.Sprintf("%.16x", sum.Sum(nil)); d.Events.Digest == first {
-		at.Folder.Digest = first
+	next := fmt.Sprintf("%.16x", sum.Sum(nil))
+	fmt.Fprintln(sum, "fathom events 3") // the counts have companions
+	if at.Folder.Digest = fmt.Sprintf("%.16x", sum.Sum(nil)); d.Events.Digest == first || d.Events.Digest == next {
+		at.Folder.Digest = d.Events.Digest
 	}
 	if at.Folder.Digest != cmp.Or(d.Events.Digest, at.Folder.Digest) {
 		return inputError("the events or the catalog are not those that the job began with: restore them, or begin a new job without spec.data.events.digest")

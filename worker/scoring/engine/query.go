@@ -27,7 +27,7 @@ type Query struct {
 	Output     string
 	// Ranker scores all of some candidates of a record. Without it, the lists have the Candidates, for Request.Rank.
 	Ranker func(record int, hits []Hit) ([]Hit, error)
-	// Like lists items to which the result is similar.
+	// Like lists items, such as those of a cart. The result has the items of the same baskets, or else similar ones.
 	Like []string
 	// Exclude lists ids. Filter has, by column of the catalog, values of which an item needs one, and conditions such as
 	// "< 20" or "!= red", all of which it must pass.

@@ -6,12 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/internal/blend"
 	"github.com/fathom-train/fathom/worker/internal/nearest"
@@ -42,7 +40,7 @@ func (r *Request) Towers(ctx context.Context, use func(vectors []float32) error)
 }
 
 // Recommend returns the best items of the catalog for the user of each record. See AddUser for the model of an event log. A
-// request without records gets one list, of the items that are most like q.Like.
+// request without records gets one list, of the items that go with q.Like.
 func (r *Request) Recommend(ctx context.Context, q Query) (lists [][]Hit, err error) {
 	w, err := r.rulesOf(q)
 	if err != nil {
@@ -55,6 +53,9 @@ func (r *Request) Recommend(ctx context.Context, q Query) (lists [][]Hit, err er
 	pagers, k := make([]pager, r.N), cmp.Or(w.Candidates, w.K)
 	if r.N == 0 && like != nil {
 		p := r.pagerOf(w, 0, nearest.Query{Vector: like})
+		if r.catalog.blender != nil {
+			r.blend(&p, new(User), nil, like)
+		}
 		first, err := p.search(ctx, w.among, k)
 		if err == nil {
 			first, err = p.list(ctx, first)
@@ -72,7 +73,7 @@ func (r *Request) Recommend(ctx context.Context, q Query) (lists [][]Hit, err er
 			query := r.queryOf(w, i, user, like, seen[i])
 			pagers[i] = r.pagerOf(w, i, query)
 			if len(r.users) > 0 {
-				r.blend(&pagers[i], r.users[i], user)
+				r.blend(&pagers[i], r.users[i], user, like)
 				lists = append(lists, pagers[i].find(w.among, k))
 			} else {
 				queries = append(queries, query)
@@ -89,16 +90,13 @@ func (r *Request) Recommend(ctx context.Context, q Query) (lists [][]Hit, err er
 	return lists, err
 }
 
-// userShare is the weight of the user's vector beside that of the items to which a list is similar.
-const userShare = 0.5
-
 // queryOf returns what the towers search for a record.
 func (r *Request) queryOf(w *rules, record int, user, like []float32, seen map[int]bool) nearest.Query {
 	q := nearest.Query{Vector: user, Among: w.among}
 	if like != nil {
 		q.Vector = slices.Clone(like)
 		for d := 0; d < len(user) && (len(r.users) == 0 || len(r.users[record].numbers) > 0); d++ {
-			q.Vector[d] += float32(userShare * user[d])
+			q.Vector[d] += float32(blend.UserShare * user[d])
 		}
 	}
 	if len(r.users) > 0 && like == nil { // the blend knows the history
@@ -121,8 +119,9 @@ func (r *Request) pagerOf(w *rules, record int, q nearest.Query) pager {
 	return pager{rules: w, request: r, record: record, find: find, unit: r.model.Data.Retrieval().Temperature}
 }
 
-// blend lets the pager of an event log's user explore, and find its items by the blend unless they are to be similar to others.
-func (r *Request) blend(p *pager, u *User, vector []float32) {
+// blend lets the pager of an event log's user explore, and find its items by the blend. A cart of which the log has no
+// basket stays with the towers. like is the cart's direction.
+func (r *Request) blend(p *pager, u *User, vector, like []float32) {
 	b, hidden, weights := r.catalog.blender, r.hidden(u, p.SeenActions), blend.WeightsOf(r.model.Data.Events)
 	q := blend.Query{History: u.numbers, Vector: vector, Seen: p.seen, Unseen: p.unseen, Live: r.model.log.live.Load()}
 	if len(hidden) > 0 {
@@ -132,7 +131,13 @@ func (r *Request) blend(p *pager, u *User, vector []float32) {
 		q.Among = among
 		return b.Explore(q, p.Explore, r.model.seedOf(u))
 	}
-	if len(p.Like) == 0 {
+	q.CartVector = like
+	for _, id := range p.Like {
+		if n, known := b.Number(id); known {
+			q.Cart = append(q.Cart, n)
+		}
+	}
+	if len(p.Like) == 0 || b.Accompanies(q.Cart) {
 		p.unit, p.find = 1, func(among nearest.Set, k int) []Hit {
 			q.Among, q.K = among, k
 			candidates := b.Candidates(q)
@@ -146,24 +151,14 @@ func (r *Request) blend(p *pager, u *User, vector []float32) {
 }
 
 // meanVector returns the direction of some items, or nil for none.
-func (r *Request) meanVector(ctx context.Context, ids []string) (mean []float32, err error) {
+func (r *Request) meanVector(ctx context.Context, ids []string) (_ []float32, err error) {
+	vectors := make([][]float32, len(ids))
 	for i, id := range ids {
-		vector, err := r.vectorOf(ctx, id)
-		if err != nil {
+		if vectors[i], err = r.vectorOf(ctx, id); err != nil {
 			return nil, err
 		}
-		if i == 0 {
-			mean = slices.Clone(vector)
-			continue
-		}
-		for d, x := range vector {
-			mean[d] += x
-		}
 	}
-	if len(ids) > 1 {
-		kernel.Scale(1/float32(math.Sqrt(float64(kernel.SumSquares(mean))+1e-20)), mean)
-	}
-	return mean, nil
+	return blend.Direction(vectors), nil
 }
 
 // search gives new items only their share of the places, or among similar ones a tenth, unless there are no others. They were
@@ -186,7 +181,7 @@ func (c *Catalog) search(queries []nearest.Query, k int, similar bool) [][]Hit {
 	return all
 }
 
-// Similar returns the items whose vectors are nearest to that of one which the catalog or the model has.
+// Similar returns the items that go with one which the catalog or the model has.
 func (m *Model) Similar(ctx context.Context, id string, q Query) ([]Hit, error) {
 	r := m.Request()
 	if r == nil {
