@@ -22,6 +22,8 @@ type Recommender struct {
 	Span    *LogSpan  `json:"span,omitempty"`
 	// Carts is nil unless some of the events are in baskets.
 	Carts *Carts `json:"carts,omitempty"`
+	// Untimed says that the log has no time, so that the held-out events are a random share.
+	Untimed bool `json:"untimed,omitempty"`
 	// Last is what the finished model is checked against.
 	Last LastStep `json:"last_step,omitzero"`
 }
@@ -126,6 +128,10 @@ const actionsShown = 8
 func (r *Recommender) notes() (notes []string) {
 	if r.Events == 0 {
 		notes = []string{"the update has no new positive interaction to measure on"}
+	} else if r.Untimed {
+		notes = []string{
+			fmt.Sprintf("the log has no time, so these scores were measured on %s random events, before the model trained on them", show.Grouped(r.Events)),
+			"repeat, first time and new user are recalls"}
 	} else {
 		notes = []string{
 			fmt.Sprintf("these scores are from before the model trained on the newest events, and were measured on %s of them", show.Grouped(r.Events)),

@@ -261,6 +261,9 @@ func (b *Blender) tally(t *tallies, history []int32) (scale [2]float32) {
 		t.at[x.place] = 0
 	}
 	t.all = t.all[:1]
+	if !b.counts.Span.Timed() {
+		return b.tallyUnordered(t, history)
+	}
 	own, near := [4]float32{1, 1, 1, 1}, [2]float32{1, 1}
 	for i, n := range slices.Backward(history) {
 		for k, decay := range [4]float32{1, 0.99, 0.9, 0.5} {

@@ -73,7 +73,9 @@ func (t *Trial) Fit(ctx context.Context, towers Towers) (*report.Recommender, er
 	if slices.ContainsFunc(h.all, func(q question) bool { return q.kind == report.Repeat }) {
 		add(report.OwnHistory, func(q *question) []nearest.Hit { return q.own })
 	}
-	r.Methods = append(r.Methods, t.measure(report.ServedByID, h.byID, f.served))
+	if r.Untimed = !t.about.Span.Timed(); !r.Untimed {
+		r.Methods = append(r.Methods, t.measure(report.ServedByID, h.byID, f.served))
+	}
 	if len(h.carts) > 0 {
 		r.Carts = &report.Carts{Events: len(h.carts), Recall: t.cartRecall(h.carts, f)}
 	}
