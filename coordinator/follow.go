@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator/internal/continuous"
+	"github.com/fathom-train/fathom/coordinator/internal/errand"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -46,7 +47,7 @@ var ErrModelInUse = continuous.ErrModelInUse
 
 // Delegate is for Surroundings and Publishers, with the context that they were given: it has the errand done on a worker
 // or a server, if the model is large. Afterwards the caller does whatever is left of it.
-func Delegate(ctx context.Context, e *proto.Errand) { continuous.Delegate(ctx, e) }
+func Delegate(ctx context.Context, e *proto.Errand) { errand.Delegate(ctx, e) }
 
 // Following reports what the cluster follows.
 func (c *control) Following(ctx context.Context, _ *proto.FollowingRequest) (*proto.Follower, error) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/continuous"
+	"github.com/fathom-train/fathom/coordinator/internal/errand"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
@@ -19,7 +20,7 @@ type host struct{ l *leader }
 // load sets up continuous training for a new leader.
 func (h host) load(ctx context.Context, s *Service) (err error) {
 	l, term := h.l, uint64(h.l.rights.Term())
-	l.errands = continuous.Errands{Runners: h.runners, Ordered: l.poke, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
+	l.errands = errand.Errands{Runners: h.runners, Ordered: l.poke, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
 	l.publication = continuous.Publication{Cluster: h, Publisher: s.publisher, Errands: &l.errands, Log: l.log, Job: s.publishedJob, Written: s.written, Models: s.models, Term: term}
 	l.follower, err = continuous.Load(ctx, continuous.Config{Cluster: h, Surroundings: s.surroundings, Errands: &l.errands, Log: l.log,
 		Prefix: l.keys.cluster, Identity: l.identity, ChainedRows: s.chainedRows, AwaitsFile: s.follows != nil}, s.store)
@@ -76,13 +77,13 @@ func (h host) Checkpoint(ctx context.Context, number uint64, dir string) (string
 	return h.l.checkpointLate(ctx, e, dir)
 }
 
-func (h host) runners() (all []continuous.Runner) {
+func (h host) runners() (all []errand.Runner) {
 	h.l.mu.Lock()
 	defer h.l.mu.Unlock()
 	now := time.Now()
 	for _, n := range slices.Concat(h.l.live(rolePS, now), h.l.live(roleWorker, now)) {
 		if r := n.report.GetErrand(); r != nil && !n.report.GetLeaving() {
-			all = append(all, continuous.Runner{Name: n.name, Worker: n.role == roleWorker, Incarnation: n.incarnation, Done: r.GetId(), Error: r.GetError(), Avoided: n.avoided(now)})
+			all = append(all, errand.Runner{Name: n.name, Worker: n.role == roleWorker, Incarnation: n.incarnation, Done: r.GetId(), Error: r.GetError(), Avoided: n.avoided(now)})
 		}
 	}
 	return all

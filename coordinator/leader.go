@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/continuous"
+	"github.com/fathom-train/fathom/coordinator/internal/errand"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
@@ -68,7 +69,7 @@ type leader struct {
 	// These have locks of their own.
 	follower    *continuous.Manager
 	publication continuous.Publication
-	errands     continuous.Errands
+	errands     errand.Errands
 
 	// writing serialises commits; it is taken before mu.
 	writing sync.Mutex

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/internal/continuous"
+	"github.com/fathom-train/fathom/coordinator/internal/errand"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -41,7 +42,7 @@ var _ continuous.Complete = (*Publisher)(nil)
 // New returns a publisher. Of the models of single jobs, the newest keep ones stay, or all with 0. force publishes
 // such a model even if it fails the publishing gate, or has been overtaken.
 func New(keep int, force bool) *Publisher {
-	return &Publisher{keep: keep, force: force, shelf: finish.Shelf{Verifier: checkpoint.Verifier{Elsewhere: continuous.VerifyElsewhere}}}
+	return &Publisher{keep: keep, force: force, shelf: finish.Shelf{Verifier: checkpoint.Verifier{Elsewhere: errand.VerifyElsewhere}}}
 }
 
 func (p *Publisher) judge(ctx context.Context, e *proto.Errand) (*report.Verdict, error) {
@@ -92,7 +93,7 @@ func (p *Publisher) Report(ctx context.Context, e *proto.Errand) error {
 		return err
 	}
 	if m.Explainable() { // the warning is stored only if the node has left no result
-		m.Unexplained(cmp.Or(continuous.ExplainElsewhere(ctx, e), errors.New("the node runs an older version")))
+		m.Unexplained(cmp.Or(errand.ExplainElsewhere(ctx, e), errors.New("the node runs an older version")))
 	}
 	run := p.courseOf(s)
 	run.Scores, run.Spec = report.StatusOf(s).Scores, s.GetSpec()

@@ -1,7 +1,7 @@
 // Package continuous is what a leading coordinator does between jobs: it trains on new files as they arrive (Manager),
-// publishes the model of a single job (Publication), and has large models exported by other nodes (Errands).
+// and publishes the model of a single job (Publication).
 //
-// Each of the three has its own state and mutex, and lasts for one leadership. The cluster's lock is taken before theirs.
+// Each of the two has its own state and mutex, and lasts for one leadership. The cluster's lock is taken before theirs.
 package continuous
 
 import (

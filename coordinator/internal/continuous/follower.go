@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/coordinator/internal/errand"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 )
@@ -156,7 +157,7 @@ func (f *follower) decode(value []byte) error {
 		return err
 	}
 	f.arrivals.settling.Time = settlingTime
-	f.integrity.Elsewhere = VerifyElsewhere
+	f.integrity.Elsewhere = errand.VerifyElsewhere
 	f.oldModels.inUse = map[uint64]uint64{}
 	f.intake.lastFailure = time.Now()
 	return f.readJob()

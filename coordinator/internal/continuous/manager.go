@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/fathom-train/fathom/coordinator/internal/errand"
 	"github.com/fathom-train/fathom/coordinator/store"
 )
 
@@ -15,7 +16,7 @@ import (
 type Config struct {
 	Cluster      Cluster
 	Surroundings Surroundings
-	Errands      *Errands
+	Errands      *errand.Errands
 	Log          *slog.Logger
 	// Prefix is that of the cluster's keys, and Identity that of the store which has them.
 	Prefix, Identity string
@@ -32,7 +33,7 @@ type Manager struct {
 	keys keys
 	// name is that of the followed job. It needs no lock, so that Jobs may ask for it.
 	name atomic.Value
-	// Outage says that the last try to go on has found a store away.
+	// Outage says that the last try to go on has found a store away, or full.
 	Outage atomic.Bool
 	// listing serialises what reads and writes the list of files, and what begins or ends a follower.
 	// It is taken before a commit.

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/fathom-train/fathom/coordinator/internal/errand"
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
@@ -40,7 +41,7 @@ const checkpointsFolder = "checkpoints"
 type Publication struct {
 	Cluster   Cluster
 	Publisher Publisher
-	Errands   *Errands
+	Errands   *errand.Errands
 	Log       *slog.Logger
 	// Job is the job's name, and Models the model store. Without one nothing is published.
 	Job, Models string
@@ -178,7 +179,7 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 	if err := CheckModels(ctx, models); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(p.Errands.offer(ctx), publishTimeout)
+	ctx, cancel := context.WithTimeout(p.Errands.Offer(ctx), publishTimeout)
 	defer cancel()
 	from := e.Checkpoint
 	if from == "" { // it was trained before anybody asked for it to be published

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"syscall"
 	"time"
 
 	"github.com/fathom-train/fathom/ps/bucket"
@@ -37,7 +38,7 @@ func (m *Manager) Run(ctx context.Context) {
 			}
 			m.mu.Unlock()
 		}
-		m.Outage.Store(bucket.Passing(err, false))
+		m.Outage.Store(bucket.Passing(err, false) || errors.Is(err, syscall.ENOSPC))
 		pauseAfter(ctx, err)
 	}
 }
@@ -67,9 +68,9 @@ func pauseAfter(ctx context.Context, err error) {
 	}
 }
 
-// step runs one step of a round, with an end in time and with the context that Delegate and StillOwner need.
+// step runs one step of a round, with an end in time and with the context that errand.Delegate and StillOwner need.
 func (m *Manager) step(ctx context.Context, f *follower, do func(context.Context, *follower) error) error {
-	ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
+	ctx, cancel := context.WithTimeout(m.Errands.Offer(ctx), publishTimeout)
 	defer cancel()
 	return do(m.asOwner(ctx, f), f)
 }

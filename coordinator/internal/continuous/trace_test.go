@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/internal/errand"
 	"github.com/fathom-train/fathom/coordinator/internal/tracetest"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
@@ -253,7 +254,7 @@ func (w *tracedWorld) restart([]string) {
 		w.stop()
 	}
 	ctx, cancel := context.WithCancel(w.t.Context())
-	cfg := Config{Cluster: w, Surroundings: w, Errands: &Errands{Runners: func() []Runner { return nil }}, Log: slog.New(warnings{w: w}), Prefix: "c", Identity: w.identity}
+	cfg := Config{Cluster: w, Surroundings: w, Errands: &errand.Errands{Runners: func() []errand.Runner { return nil }}, Log: slog.New(warnings{w: w}), Prefix: "c", Identity: w.identity}
 	m, err := Load(ctx, cfg, w.etcd)
 	w.must(err)
 	w.manager = m

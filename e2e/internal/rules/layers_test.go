@@ -102,9 +102,10 @@ var layers = map[string][]string{
 
 	"coordinator/internal/stored":     {"ps/checkpoint"},
 	"coordinator/internal/tracetest":  {"coordinator/store"},
-	"coordinator/internal/continuous": {"coordinator/internal/corrections", "proto/fault", "coordinator/internal/tracetest", "coordinator/frontier", "proto/text/show", "ps/export", "ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},
+	"coordinator/internal/errand":     {"coordinator/frontier", "coordinator/internal/stored", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export"},
+	"coordinator/internal/continuous": {"coordinator/internal/errand", "coordinator/internal/corrections", "proto/fault", "coordinator/internal/tracetest", "coordinator/frontier", "proto/text/show", "ps/export", "ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},
 	"coordinator": {"coordinator/internal/tracetest", "coordinator/frontier", "proto/version", "ps/bucket", "shard", "coordinator/search", "compute/kernel", "compute/random", "compute/optim", "compute/model", "compute/embedding", "compute/eval", "proto", "proto/identity",
-		"coordinator/job", "coordinator/task", "coordinator/placement", "coordinator/internal/monitor", "coordinator/internal/continuous", "coordinator/internal/stored", "coordinator/store", "coordinator/client", "ps/checkpoint", "ps/newfile",
+		"coordinator/job", "coordinator/task", "coordinator/placement", "coordinator/internal/monitor", "coordinator/internal/continuous", "coordinator/internal/errand", "coordinator/internal/stored", "coordinator/store", "coordinator/client", "ps/checkpoint", "ps/newfile",
 		"coordinator/internal/firstpass",
 		"ps/fsm", "ps/table"}, // the schema that begins the log of a shard
 
@@ -245,7 +246,7 @@ var layers = map[string][]string{
 		"ps/checkpoint", "ps/export", "worker/analysis/gate"},
 	"coordinator/internal/corrections": {"proto", "ps/checkpoint"},
 	"cmd/internal/reporting/caughtup":  {"ps/checkpoint"},
-	"coordinator/publish": {"coordinator/internal/corrections", "proto/fault", "coordinator/internal/history", "coordinator/internal/chain", "ps/bucket", "coordinator", "coordinator/internal/continuous", "coordinator/job", "coordinator/report", "proto", "proto/text/show",
+	"coordinator/publish": {"coordinator/internal/errand", "coordinator/internal/corrections", "proto/fault", "coordinator/internal/history", "coordinator/internal/chain", "ps/bucket", "coordinator", "coordinator/internal/continuous", "coordinator/job", "coordinator/report", "proto", "proto/text/show",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/analysis/gate", "worker/artifact", "worker/dataset", "worker/finish"},
 	"cmd/internal/reporting/follow": {"worker/dataset", "coordinator/job", "coordinator/report", "proto", "proto/text", "proto/text/show",
 		"ps/checkpoint", "ps/export", "worker/analysis/gate"},
@@ -321,7 +322,7 @@ var owners = map[string][]string{
 	"golang.org/x/text":                      {"worker/dataset/internal/tokens", "worker/dataset", "worker/dataset/internal/normal", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/place"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/fathom"},
 	"golang.org/x/net":                       {"cmd/internal/analysis/bench"}, // frames of HTTP/2
-	"google.golang.org/protobuf":             {"coordinator/internal/continuous", "cmd/internal/analysis/bench", "proto", "ps", "ps/client", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "cmd/internal/reporting/live", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "compute/graph", "compute/graph/graphtest"},
+	"google.golang.org/protobuf":             {"coordinator/internal/errand", "coordinator/internal/continuous", "cmd/internal/analysis/bench", "proto", "ps", "ps/client", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "cmd/internal/reporting/live", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "compute/graph", "compute/graph/graphtest"},
 	"github.com/google/go-containerregistry": {"deploy/image"},
 	"sigs.k8s.io/yaml":                       {"cmd/internal/platform/operator", "deploy/manifest", "deploy/launch"},
 	"k8s.io/apimachinery":                    {"cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "deploy/scale", "deploy/manifest", "deploy/launch", "deploy/launch/launchtest"},
@@ -341,7 +342,7 @@ var owners = map[string][]string{
 	"golang.org/x/oauth2":                    {"ps/bucket"},
 	"google.golang.org/api":                  {"ps/bucket"},
 	"github.com/aws/aws-sdk-go-v2":           {"ps/bucket"},
-	"golang.org/x/sync":                      {"coordinator/internal/continuous", "ps/fsm", "worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "ps/export", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli"},
+	"golang.org/x/sync":                      {"coordinator/internal/errand", "coordinator/internal/continuous", "ps/fsm", "worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "ps/export", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli"},
 	"golang.org/x/sys":                       {"e2e/internal/manual", "ps/client", "worker/scoring/internal/mapped", "worker/internal/huge", "e2e/scale", "compute/kernel", "compute/gemm", "ps", "ps/export", "ps/newfile", "ps/table", "ps/replica", "deploy/local", "cmd/internal/reporting/progress", "cmd/internal/platform/process"},
 }
 

@@ -1,4 +1,6 @@
-package continuous
+// Package errand hands work on whole models to workers and servers: exports, the publishing gate, verifications, and the tasks of a
+// serving budget's search (Team).
+package errand
 
 import (
 	"cmp"
@@ -36,6 +38,10 @@ const (
 	explainPatience = 5 * time.Minute
 	// reportTime is how long nodes take to report to a new leader.
 	reportTime = time.Second
+	// explainTimeout ends an explanation, without which the model is published.
+	explainTimeout = 30 * time.Minute
+	// tick is how often time alone is looked at.
+	tick = 100 * time.Millisecond
 )
 
 // Runner is a living node that can do errands.
@@ -77,8 +83,8 @@ type Errands struct {
 
 type errandsKey struct{}
 
-// offer returns a context for Delegate, whose released signature has no other way to find the errands.
-func (e *Errands) offer(ctx context.Context) context.Context {
+// Offer returns a context for Delegate, whose released signature has no other way to find the errands.
+func (e *Errands) Offer(ctx context.Context) context.Context {
 	return context.WithValue(ctx, errandsKey{}, e)
 }
 
@@ -106,7 +112,7 @@ func ExplainElsewhere(ctx context.Context, order *proto.Errand) error {
 	for _, t := range order.GetJob().GetTables() {
 		patience += time.Duration(t.GetRows()) * rowPatience
 	}
-	ctx, cancel := context.WithTimeout(ctx, publishTimeout/4) // the model is published without it
+	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
 	defer cancel()
 	return elsewhere(ctx, order, patience, "no node has explained the model")
 }

@@ -1,4 +1,4 @@
-package continuous
+package errand
 
 import (
 	"encoding/json"
