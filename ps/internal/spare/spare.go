@@ -24,6 +24,6 @@ func (p *Pool[T]) Get() *T {
 
 // Put offers a value for reuse. The collector frees it if nobody takes it.
 func (p *Pool[T]) Put(v *T) {
-	p.pool.Put(filler{})
+	p.pool.Put(&filler{})
 	p.pool.Put(v)
 }

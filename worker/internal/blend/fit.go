@@ -24,10 +24,10 @@ type fitting struct {
 	trusted int
 }
 
-// leastOf returns the lower bounds of the weights in a situation. guest has the weights of guests with live counts.
+// leastOf returns the lower bounds of the weights in a situation. guest has the weights of live counts that users are to follow.
 //
 // More users never harm an item in a guest's list, through its trends, or through live counts. A user's list follows those at least
-// as much as a guest's does. The fit alone would not see to that, because the held-out events of a steady log have no item that rises.
+// as much as guest says. The fit alone would not see to that, because the held-out events of a steady log have no item that rises.
 func leastOf(situation int, guest Weights) (least Weights) {
 	if situation&^withLive == asGuest {
 		return least
@@ -45,6 +45,18 @@ func leastOf(situation int, guest Weights) (least Weights) {
 		least[shortRecent] = 0
 	}
 	return least
+}
+
+// followed returns the weights of guests, times the share of some examples that are first-time choices. Habits do not follow what rises.
+func followed(guest Weights, examples []Example) Weights {
+	firstTimes := 0
+	for _, e := range examples {
+		if e.Candidates[e.Right].Inputs[seen] == 0 {
+			firstTimes++
+		}
+	}
+	kernel.Scale(float32(firstTimes)/float32(max(len(examples), 1)), guest[:])
+	return guest
 }
 
 // raised returns weights within the bounds. What a live count gains is taken from a stored one, so that the scores stay about

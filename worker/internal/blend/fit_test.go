@@ -35,3 +35,11 @@ func TestFitFindsTheWeightsThatChose(t *testing.T) {
 		t.Errorf("without examples, the weights move to %v", got)
 	}
 }
+
+func TestOnlyFirstTimeChoicesFollowTheGuests(t *testing.T) {
+	firstTime := Example{Candidates: []Candidate{{}}}
+	habit := Example{Candidates: []Candidate{{}, {Inputs: Weights{seen: 1}}}, Right: 1}
+	if got := followed(Weights{Recent: 2}, []Example{habit, firstTime, habit, habit}); got != (Weights{Recent: 0.5}) {
+		t.Errorf("with one first-time choice of four, the bound is %v", got)
+	}
+}

@@ -170,7 +170,7 @@ func (f *fitted) fit(all []question, situation int) {
 	for _, at := range []int{situation + asGuest, situation} {
 		prior, halves := f.final[at], examplesOf(all, at)
 		fit := func(b *Blend, examples []Example, from Weights) {
-			least := leastOf(at, b[asGuest+withLive])
+			least := leastOf(at, followed(b[asGuest+withLive], examples))
 			how := fitting{prior: raised(prior, least), least: least, trusted: 100}
 			if f.continues {
 				how.trusted = 3000
