@@ -70,6 +70,8 @@ type cluster struct {
 	errands     func(context.Context, *proto.Errand) error // of the workers
 	// relays decides in place of the estimate, for which the jobs of a simulation are too small.
 	relays atomic.Bool
+	// majorityLost says that a fault has taken most servers for good.
+	majorityLost atomic.Bool
 	// timing, unless nil, gives links, disks and processors a speed.
 	timing *timing
 	// worker and server, if set, change what such a process is started with.

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/search"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
@@ -18,6 +17,7 @@ import (
 // loseMajority ends most servers at once. Either they come back with empty disks, or a new one joins and they return with their
 // old replicas long after the job has given them up.
 func (c *cluster) loseMajority(rng *rand.Rand) {
+	c.majorityLost.Store(true)
 	names := c.size.names(rolePS)[:c.size.servers/2+1]
 	for _, name := range names {
 		c.kill(c.node(name), true)
@@ -101,19 +101,16 @@ func TestALostMajorityHealsInEveryStage(t *testing.T) {
 				}
 				return false
 			})
-			healed := 0
 			for i, stage := range stages {
 				got := trainLosingAt(t, change, uint64(i), func(s *proto.JobStatus) bool { return stageOf(s) == stage })
 				if got.GetModelHash() != want.GetModelHash() || len(got.GetScores()) != len(want.GetScores()) {
 					t.Errorf("after a loss in %s, the model is %s with %d scores, want %s with %d",
 						stage, got.GetModelHash(), len(got.GetScores()), want.GetModelHash(), len(want.GetScores()))
 				}
-				if startedOver(got) {
-					healed++
+				// A watch may miss a short stage, and groups that are being formed are replaced without a wait.
+				if strings.Contains(stage, "TRAINING") && strings.HasSuffix(stage, "final false") && !startedOver(got) {
+					t.Errorf("the job has kept its shards after a loss in %s", stage)
 				}
-			}
-			if 2*healed < len(stages) {
-				t.Errorf("the job has given up its shards in only %d of the stages %q", healed, stages)
 			}
 		})
 	}
@@ -165,7 +162,7 @@ func TestRebootingServersCostNoSteps(t *testing.T) {
 	for away, givesUp := range map[time.Duration]bool{20 * time.Second: false, 2 * time.Minute: true} {
 		o, found := trySimulate(t, "reboot", 0, schedule{}, newTruth(), func(c *cluster) {
 			c.join(c.node(spareServer), nodeAdded)
-			c.configure = func(cfg *coordinator.Config) { cfg.ReplaceAfter = 5 * time.Second }
+			c.replaceAfter = 5 * time.Second
 			for _, name := range coordinators {
 				c.kill(c.node(name), false)
 				c.start(c.node(name))

@@ -255,6 +255,10 @@ func (c *cluster) train(s schedule) (o outcome) {
 		c.wrong.Errorf("the job is in %s at step %d: %s", o.status.GetPhase(), o.status.GetStep(), o.status.GetDetail())
 		return o
 	}
+	// Starting over would also hide a defect that loses acknowledged steps.
+	if startedOver(o.status) && !c.majorityLost.Load() && c.replaceAfter == 0 {
+		c.wrong.Errorf("the job has given up its shards, although no fault took a majority")
+	}
 	trained, err := job.FromJSON(o.status.GetSpec())
 	if err != nil {
 		c.wrong.Errorf("%v", err)
