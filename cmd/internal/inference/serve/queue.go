@@ -19,8 +19,10 @@ const (
 	shortQueue = 16
 	// inOrder is the wait up to which the oldest request always comes first.
 	inOrder = 20 * time.Millisecond
-	// queueMax bounds the waiting requests of a model.
-	queueMax = 4096
+	// queueMax bounds the waiting requests of a model, and longQueue those for each place. Over HTTP each has a connection, and a
+	// processor that has to look after many thousands of them has no time left to score.
+	queueMax  = 4096
+	longQueue = 1024
 	// batchRecords is how many records of small requests may wait for each processor, to be scored together.
 	batchRecords = 64
 )
@@ -147,7 +149,7 @@ func (q *queue) shed(now time.Time) {
 	for len(q.waiting) > 0 {
 		waited := now.Sub(q.waiting[0].since)
 		hopeless := waited > q.overloadWait || len(q.waiting) > shortQueue*q.places
-		if !(hopeless && q.overloaded(now)) && len(q.waiting) <= queueMax {
+		if !(hopeless && q.overloaded(now)) && len(q.waiting) <= min(queueMax, longQueue*q.places) {
 			return
 		}
 		q.noteRefusal(now, waited)

@@ -107,12 +107,19 @@ func TestNobodyIsRefusedWhoCanBeAnsweredInTime(t *testing.T) {
 }
 
 func TestTheQueueIsBounded(t *testing.T) {
-	q := &queue{places: 1}
-	for range queueMax + 10 {
-		q.arrive()
-	}
-	if len(q.waiting) > queueMax {
-		t.Errorf("%d requests wait", len(q.waiting))
+	for places, most := range map[int]int{1: 1024, 2: 2048, 64: 4096} {
+		synctest.Test(t, func(t *testing.T) {
+			q := &queue{places: places}
+			for range places + most {
+				q.arrive()
+			}
+			if len(q.waiting) != most {
+				t.Errorf("with %d places, %d of a burst of %d wait", places, len(q.waiting), most)
+			}
+			if q.arrive(); len(q.waiting) > shortQueue*places {
+				t.Errorf("with %d places, %d still wait after one too many", places, len(q.waiting))
+			}
+		})
 	}
 }
 
