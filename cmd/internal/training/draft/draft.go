@@ -16,6 +16,8 @@ import (
 )
 
 // Options are what the user has said.
+//
+// Followers have stored a digest of its JSON, so a new field must be left out of that unless it is set.
 type Options struct {
 	// Label names the column of the label, and Positive its positive values; empty: find out.
 	Label, Positive string
@@ -29,7 +31,7 @@ type Options struct {
 	Events  bool
 	Columns map[string]string
 	// Named has the training and validation files as the user has named them, before FindSplits.
-	Named []string
+	Named []string `json:"-"`
 	// Follows says that the data are only the first files of a follower.
 	Follows bool
 	// LabelDelay is in days, and nil to find out.
