@@ -44,7 +44,7 @@ func (s *assignment) persist(ctx context.Context) error {
 		}
 		// Data that other workers have opened are sound, whatever this one finds in their place.
 		unmounted := s.data == nil && (begun || slices.ContainsFunc(folders, a.lost))
-		if ctx.Err() != nil || !unmounted && !bucket.Passing(err, begun) {
+		if ctx.Err() != nil || dataset.Expired(err) || !unmounted && !bucket.Passing(err, begun) {
 			return err
 		}
 		if d := s.release(); d != nil { // its files may be of a mount that is gone

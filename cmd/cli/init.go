@@ -34,11 +34,13 @@ func (a *app) newInit() *cobra.Command {
 		Long: `Write a job file for your data.
 
 DATA are files, folders or URLs that hold one table, as CSV, TSV, JSON Lines, libsvm,
-libffm, Parquet or Arrow. fathom samples the records and writes a job that is ready to
-train. A comment explains each guess: the label, the type of every column, the columns
-that are left out, and which records are held out. If the label is not clear, fathom
-lists the candidates and asks for --label. A label with many different numbers makes a
-regression, and one with more than two texts a multiclass task.
+libffm, Parquet or Arrow, or as a Delta Lake or Iceberg table (docs/lakehouse.md).
+
+fathom samples the records and writes a job that is ready to train. A comment explains
+each guess: the label, the type of every column, the columns that are left out, and
+which records are held out. If the label is not clear, fathom lists the candidates and
+asks for --label. A label with many different numbers makes a regression, and one with
+more than two texts a multiclass task.
 
 A log of users and items without a label makes a recommender (docs/recommender.md).
 --events, --catalog and --column ask for one in any case. A label then says which

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -43,7 +44,7 @@ func (a *app) sourceFor(path string, sets []string, f *jobFlags) (w shortjob.Who
 			return w, err
 		}
 	}
-	return shortjob.Complete(a.interrupts.ctx, path, text, sets, o)
+	return shortjob.Complete(cmp.Or(a.looking, a.interrupts.ctx), path, text, sets, o)
 }
 
 // loadJob reads and resolves a job file ("-" is standard input). The data root

@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // Main runs the command line and exits.
@@ -61,6 +62,8 @@ type app struct {
 	plugin bool
 	// args is the command line.
 	args []string
+	// looking is the context in which the command looks at its data, or nil for that of interrupts.
+	looking context.Context
 	// resident is nil except in fathom resident.
 	resident *resident
 }
@@ -154,10 +157,22 @@ func (a *app) markStarted(c *cobra.Command, started *bool) {
 			if err := spellOutSets(cmd); err != nil {
 				return err
 			}
+			if group := topOf(cmd).GroupID; (group == "use" || group == "inspect") && c.Name() != "serve" {
+				a.looking = dataset.HoldVersions(cmd.Context())
+				cmd.SetContext(a.looking)
+			}
 			return work(cmd, args)
 		}
 	}
 	for _, sub := range c.Commands() {
 		a.markStarted(sub, started)
 	}
+}
+
+// topOf returns the command right below the root that a command belongs to.
+func topOf(cmd *cobra.Command) *cobra.Command {
+	for cmd.HasParent() && cmd.Parent().HasParent() {
+		cmd = cmd.Parent()
+	}
+	return cmd
 }

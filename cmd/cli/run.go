@@ -75,7 +75,8 @@ func (a *app) newRun() *cobra.Command {
 DATA is a file, a folder or a URL with one table. It stands for the job that fathom
 init writes, and takes its flags. A short job, such as data: {train: clicks.csv}, is
 filled in likewise. With --from, both stand for the job of that run on the new data.
-The whole job is stored as job.yaml in the working directory.
+The whole job is stored as job.yaml in the working directory. A Delta Lake or Iceberg
+table is read at one version, which its name may choose: see docs/lakehouse.md.
 
 This starts a local cluster, trains the job, prints the result and stops the cluster.
 The working directory then contains the trained model in artifact, a report for the

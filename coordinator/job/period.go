@@ -86,6 +86,7 @@ var (
 // BareName is a file's name without the settings of its store. They say how it is reached, not which file it is.
 func BareName(name string) string {
 	if !strings.Contains(name, "://") {
+		name, _, _ = strings.Cut(name, "?version=")
 		return name
 	}
 	if at := urlQuery.FindStringIndex(name); at != nil {

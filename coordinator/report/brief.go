@@ -79,7 +79,7 @@ func (r *Result) briefLines() []string {
 	if r.Budget != nil && r.Budget.Chose {
 		lines = append(lines, "         "+choseCaveat)
 	}
-	return append(lines, "model    "+r.ModelHash)
+	return append(lines, r.identityLines()...)
 }
 
 // savingLines say what the exported model has saved and lost, and compared with what. There are none without a serving budget.
@@ -134,4 +134,12 @@ func (b brief) nextLines(r *Result) []string {
 		return append(lines, "next     fathom recommend --model "+dir+" --catalog ITEMS --data USERS")
 	}
 	return append(lines, "next     fathom predict --model "+dir+" --data FILE")
+}
+
+// identityLines name the versions of the tables, with which the model can be trained again, and the model.
+func (r *Result) identityLines() (lines []string) {
+	for _, v := range r.DataVersions {
+		lines = append(lines, text.Line("data     version "+v.Version+" of "+v.Table))
+	}
+	return append(lines, "model    "+r.ModelHash)
 }

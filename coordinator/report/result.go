@@ -28,6 +28,8 @@ type Result struct {
 	SpecDigest string `json:"spec_digest"`
 	// ModelHash identifies the model to the last bit: 32 hex digits.
 	ModelHash string `json:"model_hash"`
+	// DataVersions are those of the Delta Lake and Iceberg tables that the job has read.
+	DataVersions []checkpoint.DataVersion `json:"data_versions,omitempty"`
 	// Metrics holds the last score of every split that was evaluated. FinalStage says of which model.
 	Metrics map[string]Quality `json:"metrics"`
 	Epochs  []Epoch            `json:"epochs"`
@@ -149,6 +151,9 @@ func New(s *proto.JobStatus) (*Result, error) {
 		if err := json.Unmarshal(text, &r.Versions); err != nil {
 			return nil, fmt.Errorf("versions of job %s from the coordinator: %w", s.GetJob(), err)
 		}
+	}
+	if r.DataVersions, err = checkpoint.DataVersionsOf(s.GetSnapshot()); err != nil {
+		return nil, err
 	}
 	r.Parts, r.Fields = PartsOf(s), fieldsOf(s)
 	r.addScores(s.GetScores(), s.GetStage(), j.Spec.Train.RestoreBest)

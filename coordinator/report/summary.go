@@ -112,7 +112,7 @@ func (r *Result) effortLines() []string {
 	}
 	lines = append(lines, usageLines(r.CPUSeconds, r.Restarts)...)
 	lines = append(lines, r.boundLines()...)
-	lines = append(lines, "model    "+r.ModelHash)
+	lines = append(lines, r.identityLines()...)
 	if r.Artifact != nil {
 		lines = append(lines, "exported "+filepath.Base(r.Artifact.Dir)+"/: "+r.Artifact.Sizes())
 	}

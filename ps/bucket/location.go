@@ -49,7 +49,41 @@ func init() {
 var query = regexp.MustCompile(`\?[A-Za-z][A-Za-z0-9_]*=`)
 
 // IsURL tells a location with a scheme from a plain path.
-func IsURL(location string) bool { return strings.Contains(location, "://") }
+func IsURL(location string) bool {
+	return strings.Contains(location, "://") || strings.HasPrefix(location, "file:/")
+}
+
+// versionSetting matches the version of a table among the settings of a name, with the characters around it.
+var versionSetting = regexp.MustCompile(`([?&])version=([^&?]+)([&?]|$)`)
+
+// CutVersion splits the name of some data from the version of a table that it asks for, as in events?version=7.
+func CutVersion(name string) (rest, version string) {
+	settings := query.FindStringIndex(name)
+	if settings == nil {
+		return name, ""
+	}
+	before, after := name[:settings[0]], name[settings[0]:]
+	at := versionSetting.FindStringSubmatchIndex(after)
+	if at == nil {
+		return name, ""
+	}
+	version = after[at[4]:at[5]]
+	if at[1] == at[5] { // no setting follows
+		return before + after[:at[0]], version
+	}
+	return before + after[:at[3]] + after[at[1]:], version
+}
+
+// WithVersion undoes CutVersion.
+func WithVersion(name, version string) string {
+	switch {
+	case version == "":
+		return name
+	case IsURL(name) && query.MatchString(name):
+		return name + "&version=" + version
+	}
+	return name + "?version=" + version
+}
 
 // Absolute makes a path absolute; URLs stay.
 func Absolute(location string) (string, error) {
@@ -64,6 +98,12 @@ func Absolute(location string) (string, error) {
 // Its errors show none.
 func Parse(location string) (Location, error) {
 	scheme, rest, isURL := strings.Cut(location, "://")
+	// Hadoop spells two schemes in its own way.
+	if !isURL {
+		scheme, rest, isURL = "file", strings.TrimPrefix(location, "file:"), IsURL(location)
+	} else if scheme == "s3a" || scheme == "s3n" {
+		scheme = "s3"
+	}
 	if !isURL {
 		return Location{Scheme: "file", Path: location}, nil
 	}
@@ -207,8 +247,9 @@ func isSet(settings url.Values, name string) bool {
 }
 
 // Locate joins the name of some data to their root, and returns the path below which folders may stand
-// for columns: those of the root do not.
+// for columns: those of the root do not. The version of a table is no part of its place.
 func Locate(root, name string) (at Location, below string, err error) {
+	name, _ = CutVersion(name)
 	base, err := Parse(root)
 	if err != nil {
 		return at, "", err

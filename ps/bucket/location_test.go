@@ -68,3 +68,24 @@ func TestUnder(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
+
+func TestNamesOfDataHaveAVersionAndHadoopsSchemes(t *testing.T) {
+	for name, want := range map[string][2]string{
+		"t/day=?/x?version=7":                    {"/base/t/day=?/x", "7"},
+		"t?version=":                             {"/base/t?version=", ""},
+		"a&version=7":                            {"/base/a&version=7", ""},
+		"file:/lake/t":                           {"/lake/t", ""},
+		"s3a://lake/t?version=7":                 {"s3://lake/t", "7"},
+		"s3://lake/t?version=7&region=eu":        {"s3://lake/t?region=eu", "7"},
+		"iceberg://c/n.t?region=eu&version=a/b1": {"iceberg://c/n.t?region=eu", "a/b1"},
+	} {
+		rest, version := CutVersion(name)
+		at, _, err := Locate("/base", name)
+		if got := [2]string{at.String(), version}; err != nil || got != want {
+			t.Errorf("%s: %q, %v, want %q", name, got, err, want)
+		}
+		if again, same := CutVersion(WithVersion(rest, version)); again != rest || same != version {
+			t.Errorf("%s comes back as %s and %s", name, again, same)
+		}
+	}
+}

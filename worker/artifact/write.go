@@ -71,6 +71,9 @@ func FromServers(ctx context.Context, c client.API, self *identity.Source, s *pr
 	if err == nil {
 		err = Attach(ctx, &about, j, "")
 	}
+	if err == nil {
+		about.DataVersions, err = checkpoint.DataVersionsOf(s.GetSnapshot())
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -201,6 +204,9 @@ func AboutCheckpoint(from *checkpoint.Manifest, head export.Head) (export.About,
 	about, err := About(j, from.TrainedSpec, head.Schema.Tables, head.Schema.Phase)
 	about.SpecDigest, about.StateHash, about.Fields = from.SpecDigest, from.StateHash, from.Fields
 	about.Scores, about.MeasuredScores = append(about.Scores, from.Scores...), from.MeasuredScores
+	if err == nil {
+		about.DataVersions, err = checkpoint.DataVersionsOf(from.Snapshot)
+	}
 	return about, err
 }
 

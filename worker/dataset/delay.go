@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
@@ -222,10 +221,7 @@ func presentNames(ctx context.Context, d job.Data, names []string) (present, los
 
 // partitionOf returns the folder of a file, and whether that is named like a partition, as in dt=2026-03-01.
 func partitionOf(name string) (folder string, ok bool) {
-	var settings string
-	if at := strings.Index(name, "?"); at >= 0 && strings.Contains(name, "://") {
-		name, settings = name[:at], name[at:]
-	}
-	folder, _ = path.Split(name)
-	return folder + settings, job.InPartition(name)
+	bare := job.BareName(name)
+	folder, _ = path.Split(bare)
+	return folder + name[len(bare):], job.InPartition(bare)
 }

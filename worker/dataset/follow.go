@@ -51,6 +51,7 @@ func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
 
 // TakeSurvey is Arrivals, and also tells who is writing there.
 func TakeSurvey(ctx context.Context, d job.Data) (s Survey, err error) {
+	ctx = place.Release(ctx)
 	in := source.NewFiles(slog.Default())
 	defer in.Close() // read only
 	taken := map[string]bool{}

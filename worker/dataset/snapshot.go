@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
@@ -21,14 +22,20 @@ type Snapshot []byte
 // snapshotBytesMax lets a snapshot fit into one write of the coordinator, together with its job.
 const snapshotBytesMax = 768 << 10
 
-// TakeSnapshot lists the files that the data name now. Nothing of them is read.
+// TakeSnapshot lists the files that the data name now, and the versions of their tables. Nothing of the files is read.
 func TakeSnapshot(ctx context.Context, d job.Data, log *slog.Logger) (Snapshot, error) {
-	encoded, err := listFiles(ctx, d)
-	if len(encoded) > snapshotBytesMax {
-		log.Warn("the job has too many files for a list of them, so no file must arrive among them until it is done")
-		return place.Snapshot{}.Encode()
+	snapshot, inTables, err := listFiles(ctx, d)
+	if err != nil {
+		return nil, err
 	}
-	return encoded, err
+	encoded, err := snapshot.Encode()
+	if len(encoded) <= snapshotBytesMax {
+		return encoded, err
+	}
+	if !inTables {
+		log.Warn("the job has too many files for a list of them, so no file must arrive among them until it is done")
+	}
+	return place.Snapshot{place.Versions: snapshot[place.Versions]}.Encode()
 }
 
 // Select lists some of the files that the training split names, for a job that cannot name each. The job's training files are
@@ -54,6 +61,7 @@ func Select(ctx context.Context, d job.Data, names []string) (patterns []string,
 		if len(found) > 0 {
 			patterns = append(patterns, pattern)
 			snapshot[pattern] = place.Entries(found, d.Root, pattern)
+			snapshot.AddVersions(found)
 		}
 	}
 	// A file that is gone fails the job, which is then tried again like any other.
@@ -77,29 +85,38 @@ func Select(ctx context.Context, d job.Data, names []string) (patterns []string,
 
 // StateOfFiles changes whenever a file that the data name arrives, changes or goes.
 func StateOfFiles(ctx context.Context, d job.Data) (string, error) {
-	encoded, err := listFiles(ctx, d)
+	snapshot, _, err := listFiles(ctx, d)
+	if err != nil {
+		return "", err
+	}
+	delete(snapshot, place.Versions) // a commit may leave these files as they are
+	encoded, err := snapshot.Encode()
 	return fmt.Sprintf("%x", sha256.Sum256(encoded)), err
 }
 
-// listFiles returns a snapshot of any size. Only the training files must be there: whoever needs the others reports them.
-func listFiles(ctx context.Context, d job.Data) ([]byte, error) {
+// listFiles returns a snapshot of any size, and whether all its files are in tables. Only the training files must be there: whoever
+// needs the others reports them.
+func listFiles(ctx context.Context, d job.Data) (snapshot place.Snapshot, inTables bool, err error) {
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
-	snapshot := place.Snapshot{}
+	snapshot, inTables = place.Snapshot{}, true
 	for _, s := range namedFiles(d) {
 		for _, pattern := range s.patterns {
 			found, err := source.Find(ctx, in, d, s.setting, []string{pattern})
 			if err == nil {
 				snapshot[pattern] = place.Entries(found, d.Root, pattern)
+				snapshot.AddVersions(found)
+				inTables = inTables && !slices.ContainsFunc(found, func(f place.File) bool { return f.Table == nil })
 			} else if s.setting == schema.SplitNames[0] || !errors.As(err, new(*InputError)) {
-				return nil, err
+				return nil, false, err
 			}
 		}
 	}
-	return snapshot.Encode()
+	return snapshot, inTables, nil
 }
 
-// Pin returns a context under which the job's folders and patterns stand only for the files of the snapshot.
+// Pin returns a context under which the job's folders and patterns stand only for the files of the snapshot, and its tables
+// for their versions in it.
 func (s Snapshot) Pin(ctx context.Context) context.Context {
 	if len(s) == 0 {
 		return ctx
@@ -110,3 +127,13 @@ func (s Snapshot) Pin(ctx context.Context) context.Context {
 // Difference names the files that were not as in the snapshot when they were last looked for under a context of Pin.
 // It is empty if there are none.
 func Difference(ctx context.Context) string { return place.Difference(ctx) }
+
+// HoldVersions returns a context under which a table stays at the version at which it is first found, except for TakeSurvey.
+// It is for a command that looks at its data several times, and then ends.
+func HoldVersions(ctx context.Context) context.Context { return place.Hold(ctx) }
+
+// Expired reports whether an error says that the version that a job reads has been removed from its table.
+func Expired(err error) bool {
+	var caused fault.Caused
+	return errors.As(err, &caused) && caused.Lasts
+}

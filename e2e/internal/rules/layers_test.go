@@ -115,7 +115,7 @@ var layers = map[string][]string{
 	"worker/dataset/internal/columnstest": {}, // columns of all types, for their tests
 	// place finds and opens files of data, wherever they lie.
 	"worker/dataset/internal/place":   {"worker/internal/parallel", "ps/bucket", "worker/dataset/internal/delta", "worker/dataset/internal/iceberg"},
-	"worker/dataset/internal/iceberg": {"worker/internal/parallel", "worker/dataset/internal/delta", "worker/dataset/internal/parquet"},
+	"worker/dataset/internal/iceberg": {"worker/internal/parallel", "ps/bucket", "worker/dataset/internal/delta", "worker/dataset/internal/parquet"},
 	"worker/dataset/internal/delta":   {"worker/dataset/internal/parquet"},
 	// The comment of package dataset says what each of its parts owns.
 	"worker/dataset/internal/tokens":    {"compute/kernel"},
@@ -339,7 +339,7 @@ var owners = map[string][]string{
 	"github.com/Azure/azure-sdk-for-go":      {"ps/bucket"},
 	"github.com/aws/smithy-go":               {"ps/bucket"},
 	"github.com/googleapis/gax-go/v2":        {"ps/bucket"},
-	"golang.org/x/oauth2":                    {"ps/bucket"},
+	"golang.org/x/oauth2":                    {"ps/bucket", "worker/dataset/internal/iceberg"},
 	"google.golang.org/api":                  {"ps/bucket"},
 	"github.com/aws/aws-sdk-go-v2":           {"ps/bucket"},
 	"golang.org/x/sync":                      {"coordinator/internal/errand", "coordinator/internal/continuous", "ps/fsm", "worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "ps/export", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli"},

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from deltalake import DeltaTable, write_deltalake
-from judge import clicks, same
+from judge import clicks, keeps_its_version, same
 
 
 def check(step):
@@ -27,3 +27,15 @@ check("a merge, a new column, a compaction and a checkpoint")
 write_deltalake("table", clicks(1, 50).assign(site="app"), mode="append")
 max(Path("table/_delta_log").glob("*.json")).unlink()  # as if the job had died just before its commit
 check("a killed job")
+same("an earlier version", "table?version=3", DeltaTable("table", version=3).to_pandas())
+
+
+def rewrite():
+    DeltaTable("large").delete('"user" in (3, 4, 5)')
+    DeltaTable("large").optimize.compact()
+    DeltaTable("large").create_checkpoint()
+
+
+for day in 0, 1, 1, 2:
+    write_deltalake("large", clicks(day, 10_000), mode="append", partition_by=["day"])
+keeps_its_version("large", rewrite, lambda: DeltaTable("large").vacuum(0, dry_run=False, enforce_retention_duration=False))

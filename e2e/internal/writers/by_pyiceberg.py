@@ -5,12 +5,16 @@ import os
 import re
 import threading
 import warnings
+from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pyarrow as pa
 import pyarrow.parquet as pq
-from judge import LONG, WORK, clicks, fathom, night, refused, same, served
+from botocore.auth import SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
+from judge import LONG, WORK, clicks, fathom, keeps_its_version, night, refused, same, served
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.catalog.sql import SqlCatalog
 from pyiceberg.expressions import EqualTo, In
@@ -21,17 +25,34 @@ warnings.simplefilter("ignore")
 TOKEN = "a-secret-token"
 catalog = SqlCatalog("own", uri=f"sqlite:///{WORK}/catalog.db", warehouse=f"file://{WORK}/warehouse")
 catalog.create_namespace("shop")
+KEYS = Credentials("made-up-id", "made-up-key", "made-up-session")
+# That of S3 Tables has escapes, which a signature must escape again.
+PREFIX = "arn%3Aaws%3As3tables%3Aeu-west-1%3A1%3Abucket%2Flake"
+loads = []
+
+
+def signed_rightly(request):
+    """botocore signs the request again."""
+    names = re.search(r"SignedHeaders=([^,]+)", request.headers["Authorization"])[1].split(";")
+    again = AWSRequest("GET", f"http://{request.headers['Host']}{request.path}", {name: request.headers[name] for name in names})
+    again.context["timestamp"] = request.headers["X-Amz-Date"]
+    signer = SigV4Auth(KEYS, "s3tables", "eu-west-1")
+    signature = signer.signature(signer.string_to_sign(again, signer.canonical_request(again)), again)
+    return request.headers["Authorization"].endswith(f"Signature={signature}") and "x-amz-security-token" in names
 
 
 class Routes(BaseHTTPRequestHandler):
     """The two routes of a REST catalog that a reader needs. PyIceberg's own client reads the expected records through them."""
 
     def do_GET(self):
-        table = re.match(r"/v1/main/namespaces/shop/tables/(\w+)", self.path)
-        status, body = 200, {"defaults": {}, "overrides": {"prefix": "main"}}
-        if self.headers["Authorization"] != f"Bearer {TOKEN}":
+        table = re.match(rf"/v1/{PREFIX}/namespaces/shop/tables/(\w+)", self.path)
+        status, body = 200, {"defaults": {}, "overrides": {"prefix": PREFIX}}
+        if self.headers["Authorization"].startswith("AWS4") and not signed_rightly(self):
+            status = 403
+        elif not self.headers["Authorization"].startswith(("AWS4", f"Bearer {TOKEN}")):
             status = 401
         elif table:
+            loads.append(table[1])
             location = catalog.load_table(f"shop.{table[1]}").metadata_location
             body = {"metadata-location": location, "metadata": json.loads(Path(location.removeprefix("file://")).read_text())}
         self.send_response(status)
@@ -102,6 +123,43 @@ def imported():
     check("imported files of one name, without field ids", table)
 
 
+def signs():
+    """The catalog demands signed requests."""
+    os.environ["FATHOM_CATALOG_AWS_URI"] = os.environ["FATHOM_CATALOG_OWN_URI"]
+    os.environ |= {"FATHOM_CATALOG_AWS_SIGV4": "s3tables", "FATHOM_CATALOG_AWS_WAREHOUSE": "arn:aws:s3tables:a b:bucket/lake"}
+    os.environ |= {"AWS_ACCESS_KEY_ID": KEYS.access_key, "AWS_SESSION_TOKEN": KEYS.token, "AWS_REGION": "eu-west-1"}
+    os.environ["AWS_SECRET_ACCESS_KEY"] = "another-key"
+    refused("a wrong signature", "iceberg://aws/shop.hashed", "403 Forbidden")
+    os.environ["AWS_SECRET_ACCESS_KEY"] = KEYS.secret_key
+    same("signed requests", "iceberg://aws/shop.hashed", reader.load_table("shop.hashed").scan().to_pandas())
+
+
+def versions():
+    table = catalog.create_table("shop.versions", records(0).schema)
+    table.append(records(0, 10_000))
+    first = table.current_snapshot().snapshot_id
+    table.manage_snapshots().create_tag(first, "first").create_branch(first, "trial").commit()
+    table.append(records(5), branch="trial")
+    for day in 1, 2, 3:
+        table.append(records(day, 10_000))
+    with table.update_schema() as schema:
+        schema.rename_column("user", "visitor")
+    name = "iceberg://own/shop.versions"
+    same("a tag", f"{name}?version=first", table.scan(snapshot_id=first).to_pandas())
+    same("a branch", f"{name}?version=trial", table.scan().use_ref("trial").to_pandas().rename(columns={"user": "visitor"}))
+    loads.clear()
+    fathom("run", name, "--label=clicked", "--set=train.epochs=1", "--workers=1", "--page=off", "--workdir=counted")
+    assert len(loads) == 2, f"the command and its worker have loaded the table {len(loads)} times"
+
+    def rewrite():
+        table.delete(In("visitor", [3, 4, 5]))
+        compact(table)
+        with table.update_schema() as schema:
+            schema.rename_column("item", "product")
+
+    keeps_its_version(name, rewrite, lambda: table.maintenance.expire_snapshots().older_than(datetime.now(UTC)).commit())
+
+
 def nights(count):
     """A follower learns every day once, takes a compaction for no change, and forgets a deleted user."""
     table = catalog.create_table("shop.nightly", records(0).schema, properties={"write.object-storage.enabled": "true"})
@@ -126,6 +184,8 @@ def nights(count):
 
 
 changes("hashed", {"write.object-storage.enabled": "true"})
+signs()
+versions()
 if LONG:
     changes("first", {"format-version": "1"})
     imported()

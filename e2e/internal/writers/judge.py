@@ -4,6 +4,7 @@ import json
 import os
 import re
 import select
+import signal
 import subprocess
 import tempfile
 import urllib.request
@@ -85,3 +86,34 @@ def served(store, records):
             return json.load(urllib.request.urlopen(request))["predictions"]
         finally:
             server.terminate()
+
+
+def result(workdir):
+    return json.loads(Path(workdir, "result.json").read_text())
+
+
+def keeps_its_version(name, rewrite, vacuum):
+    """A job is killed, and resumed after its table has been rewritten. It has the model of an undisturbed one, until a vacuum."""
+    run = ["run", "--label=clicked", "--type=id=drop", "--set=train.epochs=8", "--workers=1", "--shards=1", "--page=off"]
+    said = fathom(*run, name, "--workdir=undisturbed")
+    [read] = result("undisturbed")["data_versions"]
+    assert json.loads(Path("undisturbed/artifact/manifest.json").read_text())["manifest"]["data_versions"] == [read]
+    assert f"version {read['version']} of " in said, said
+    versioned = f"{read['table']}{'&' if '?' in name else '?'}version={read['version']}"
+    for workdir in "resumed", "stranded":
+        command = [os.environ["FATHOM"], *run, name, "--workdir", workdir]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as job:
+            next(line for line in job.stdout if re.match(r"[\d:]{8} training", line))
+            job.send_signal(signal.SIGINT)
+            job.communicate()
+        assert job.returncode == 130, f"the job was not interrupted, and has the status {job.returncode}"
+    rewrite()
+    fathom("run", "--resume", "--workdir=resumed", "--page=off")
+    fathom(*run, versioned, "--workdir=again")
+    fathom(*run, name, "--workdir=newer")
+    same_model = [result(workdir)["model_hash"] == result("undisturbed")["model_hash"] for workdir in ("resumed", "again", "newer")]
+    assert same_model == [True, True, False], same_model
+    vacuum()
+    for done in attempt("run", "--resume", "--workdir=stranded", "--page=off"), attempt(*run, versioned, "--workdir=late"):
+        assert done.returncode != 0 and "expired" in done.stderr, f"{done.returncode}, {done.stderr}"
+    print(f"{versioned} gives one model, until: {done.stderr.strip()}")

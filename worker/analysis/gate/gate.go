@@ -192,6 +192,7 @@ func (e *examination) setCurrent(m *model) {
 
 // Name is how verdicts name a file: without the settings of its store.
 func Name(file string) string {
+	file, _ = bucket.CutVersion(file)
 	if at, err := bucket.Parse(file); err == nil && at.Bucket != "" {
 		return at.Name()
 	}

@@ -18,9 +18,11 @@ var splitWords = [3][]string{{"train", "training"}, {"valid", "validation", "val
 
 // pathOf returns the path of a file or URL, without the settings of its store.
 func pathOf(file string) string {
+	file, _ = bucket.CutVersion(file)
 	if bucket.IsURL(file) {
 		file, _, _ = strings.Cut(file, "?")
-		_, file, _ = strings.Cut(file, "://")
+		_, file, _ = strings.Cut(file, ":")
+		file = strings.TrimPrefix(file, "//")
 	}
 	return path.Clean(filepath.ToSlash(file))
 }

@@ -48,8 +48,8 @@ func ResolveJob(path string, text []byte, sets []string) (*job.Job, job.Given, e
 // CheckLocations refuses URLs that no worker can open, before they are stored anywhere:
 // they may have secrets.
 func CheckLocations(d *job.Data) error {
-	for _, l := range slices.Concat([]string{d.Root}, d.Train, d.Valid, d.Test, d.Catalog) {
-		if _, err := bucket.Parse(l); err != nil {
+	for _, name := range slices.Concat([]string{"."}, d.Train, d.Valid, d.Test, d.Catalog) {
+		if _, _, err := bucket.Locate(d.Root, name); err != nil {
 			return fault.Input(fmt.Errorf("spec.data: %w", err))
 		}
 	}

@@ -26,7 +26,7 @@ func CheckEndpoint(ctx context.Context, d job.Data) error {
 	ctx, cancel := context.WithTimeout(ctx, outagePause)
 	defer cancel()
 	var store *bucket.Store
-	at, err := bucket.Parse(names[i])
+	at, _, err := bucket.Locate("", names[i])
 	if err == nil {
 		store, err = bucket.Connect(ctx, at, slog.New(slog.DiscardHandler))
 	}

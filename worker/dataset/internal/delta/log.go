@@ -22,7 +22,7 @@ import (
 // LogFolder is the folder of a table that holds its log.
 const LogFolder = "_delta_log"
 
-// Table is the newest version of a table. Package iceberg fills it too.
+// Table is one version of a table. Package iceberg fills it too.
 type Table struct {
 	Version int64
 	// Files are the data files, by their slashed paths below the table's folder.
@@ -41,6 +41,8 @@ type Table struct {
 	// Mapping has the columns that the files may show. Renames says that they have other names there, as their folders have.
 	Mapping []parquet.Mapped
 	Renames bool
+	// Within has the struct around each field with a default value. In a file without that struct, the field is missing instead.
+	Within map[string]string
 }
 
 // File is a data file of a table.
@@ -86,6 +88,23 @@ func Replay(names []string, read Read) (*Table, error) {
 		return nil, err
 	}
 	return s.finish()
+}
+
+// Newest returns the version that Replay would read, and the names of the files of the log that make it up.
+func Newest(names []string) (version int64, needed []string, err error) {
+	checkpoint, commits, version, err := segment(names)
+	return version, slices.Concat(checkpoint, commits), err
+}
+
+// UpTo returns the names that the log had at a version, and whether they still make it up.
+func UpTo(names []string, version int64) ([]string, bool) {
+	last := fmt.Sprintf("%020d", version)
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		m := logName.FindStringSubmatch(name)
+		return m != nil && m[1] > last
+	})
+	newest, _, err := Newest(names)
+	return names, err == nil && newest == version
 }
 
 // logName matches commits, checkpoints, the parts of checkpoints, and checkpoints of version 2, which have a UUID.

@@ -56,6 +56,8 @@ func (e *InputError) As(target any) bool {
 type Caused struct {
 	Err   error
 	Cause string
+	// Lasts says that no wait can help.
+	Lasts bool
 }
 
 func (c Caused) Error() string { return c.Err.Error() }

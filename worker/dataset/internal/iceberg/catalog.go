@@ -14,25 +14,37 @@ import (
 	"time"
 )
 
-// Catalog is a REST catalog. Jobs know only its name. The address comes from the environment as the token does, so that no job
-// can send the token elsewhere.
+// Catalog is a REST catalog. Jobs know only its name. The address comes from the environment as the secrets do, so that no job
+// can send them elsewhere.
 type Catalog struct {
 	// variables begins the names of its environment variables.
-	variables             string
-	uri, token, warehouse string
+	variables      string
+	uri, warehouse string
+	login          login
 }
 
 // CatalogNamed returns the catalog that the environment has under a name.
 func CatalogNamed(name string) (*Catalog, error) {
 	c := &Catalog{variables: "FATHOM_CATALOG_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))}
-	c.uri = strings.TrimRight(os.Getenv(c.variables+"_URI"), "/")
-	c.token = strings.TrimSpace(os.Getenv(c.variables + "_TOKEN"))
-	c.warehouse = os.Getenv(c.variables + "_WAREHOUSE")
-	u, err := url.Parse(c.uri)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery != "" {
+	c.uri = strings.TrimRight(c.setting("URI"), "/")
+	c.warehouse = c.setting("WAREHOUSE")
+	if origin(c.uri) == "" {
 		return nil, fmt.Errorf("set %s_URI to the address of the REST catalog %q, such as https://catalog.example.com/api, and put any token into %[1]s_TOKEN", c.variables, name)
 	}
-	return c, nil
+	return c, c.readLogin()
+}
+
+func (c *Catalog) setting(name string) string {
+	return strings.TrimSpace(os.Getenv(c.variables + "_" + name))
+}
+
+// origin returns the scheme and the host of an address. It is empty for one that is not plain HTTP or HTTPS, or may hold a secret.
+func origin(address string) string {
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery != "" {
+		return ""
+	}
+	return u.Scheme + "://" + u.Host
 }
 
 // Outage is a failure to reach a catalog, which may pass.
@@ -46,40 +58,64 @@ func (c *Catalog) Load(ctx context.Context, table string) (*Metadata, error) {
 		return nil, errors.New("name a table with its namespace, as in iceberg://CATALOG/shop.clicks")
 	}
 	type settings struct {
-		Prefix string `json:"prefix"`
+		Prefix, URI string
+		// Separator stands between the levels of a namespace, and is escaped already.
+		Separator string `json:"namespace-separator"`
 	}
 	var config struct{ Defaults, Overrides settings }
-	route := "config"
+	address := c.uri + "/v1/config"
 	if c.warehouse != "" {
-		route += "?warehouse=" + url.QueryEscape(c.warehouse)
+		address += "?warehouse=" + strings.ReplaceAll(url.QueryEscape(c.warehouse), "+", "%20")
 	}
-	if err := c.get(ctx, route, &config, fmt.Sprintf("check %s_URI and %[1]s_WAREHOUSE", c.variables)); err != nil {
+	if err := c.get(ctx, address, &config, c.checkAddress()); err != nil {
 		return nil, err
 	}
-	route = "namespaces/" + url.PathEscape(strings.Join(levels[:last], "\x1f")) + "/tables/" + url.PathEscape(levels[last])
-	if prefix := strings.Trim(cmp.Or(config.Overrides.Prefix, config.Defaults.Prefix), "/"); prefix != "" {
-		route = prefix + "/" + route
+	address = c.uri
+	if moved := config.Overrides.URI; moved != "" && origin(moved) == origin(c.uri) { // no other host may get the secrets
+		address = strings.TrimRight(moved, "/")
 	}
+	address += "/v1/"
+	if prefix := strings.Trim(cmp.Or(config.Overrides.Prefix, config.Defaults.Prefix), "/"); prefix != "" {
+		address += prefix + "/"
+	}
+	for i, level := range levels {
+		levels[i] = url.PathEscape(level)
+	}
+	separator := cmp.Or(config.Overrides.Separator, config.Defaults.Separator, "%1F")
+	address += "namespaces/" + strings.Join(levels[:last], separator) + "/tables/" + levels[last]
 	var loaded struct{ Metadata json.RawMessage }
-	if err := c.get(ctx, route, &loaded, "check the names of the namespace and the table"); err != nil {
+	if err := c.get(ctx, address, &loaded, "check the names of the namespace and the table"); err != nil {
 		return nil, err
 	}
 	return Parse(bytes.NewReader(loaded.Metadata))
+}
+
+func (c *Catalog) checkAddress() string {
+	return fmt.Sprintf("check %s_URI and %[1]s_WAREHOUSE", c.variables)
 }
 
 const (
 	requestTimeout = 30 * time.Second
 	attempts       = 3
 	retryPause     = 500 * time.Millisecond
+	// statusExpired is the catalog's own status for an old token.
+	statusExpired = 419
 )
 
-// client follows no redirect, which might carry the token to another program.
-var client = &http.Client{Timeout: requestTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+// passes reports whether a request that has got a status may succeed later.
+func passes(status int) bool {
+	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
+}
 
-// get decodes the answer at a route, and tries again in an outage. advice is for a route that is not found.
-func (c *Catalog) get(ctx context.Context, route string, into any, advice string) error {
+// statusText spells a status for messages.
+func statusText(status int) string {
+	return strings.TrimSpace(fmt.Sprintf("%d %s", status, http.StatusText(status)))
+}
+
+// get decodes the answer at an address, and tries again in an outage. advice is for an address that is not found.
+func (c *Catalog) get(ctx context.Context, address string, into any, advice string) error {
 	for attempt := 1; ; attempt++ {
-		err := c.getOnce(ctx, route, into, advice)
+		err := c.getOnce(ctx, address, into, advice)
 		if attempt == attempts || !errors.As(err, new(Outage)) {
 			return err
 		}
@@ -92,28 +128,22 @@ func (c *Catalog) get(ctx context.Context, route string, into any, advice string
 }
 
 // getOnce shows nothing of an answer's body, in which a proxy may repeat the token.
-func (c *Catalog) getOnce(ctx context.Context, route string, into any, advice string) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.uri+"/v1/"+route, nil)
+func (c *Catalog) getOnce(ctx context.Context, address string, into any, advice string) error {
+	answer, err := c.send(ctx, address)
 	if err != nil {
 		return err
 	}
-	if c.token != "" {
-		request.Header.Set("Authorization", "Bearer "+c.token)
-	}
-	answer, err := client.Do(request)
-	if err != nil {
-		return Outage{fmt.Errorf("%w; check %s_URI", err, c.variables)}
-	}
 	defer answer.Body.Close() // read only
-	status := fmt.Sprintf("its catalog answers %d %s", answer.StatusCode, http.StatusText(answer.StatusCode))
-	const expired = 419 // the catalog's own status for an old token
+	status := "its catalog answers " + statusText(answer.StatusCode)
 	switch code := answer.StatusCode; {
-	case code == http.StatusUnauthorized || code == http.StatusForbidden || code == expired:
-		return fmt.Errorf("%s: put a token that may read the table into %s_TOKEN", status, c.variables)
-	case code == http.StatusTooManyRequests || code >= http.StatusInternalServerError:
+	case code == http.StatusUnauthorized || code == http.StatusForbidden || code == statusExpired:
+		return fmt.Errorf("%s: %s", status, c.loginAdvice())
+	case passes(code):
 		return Outage{errors.New(status)}
-	case code != http.StatusOK:
+	case code == http.StatusNotFound:
 		return fmt.Errorf("%s: %s", status, advice)
+	case code != http.StatusOK:
+		return fmt.Errorf("%s: %s, and whether the catalog demands %s_HEADERS", status, c.checkAddress(), c.variables)
 	}
 	body, err := readBounded(answer.Body)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/RoaringBitmap/roaring/v2"
+	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 	lib "github.com/apache/iceberg-go"
 
@@ -62,7 +63,7 @@ func (x deleteIndex) applyTo(data lib.ManifestEntry, p partition) *Stored {
 		case d.ContentType() != lib.EntryContentEqDeletes:
 			s.deletes = append(s.deletes, d)
 		case e.SequenceNum() > data.SequenceNum():
-			s.Unreadable = "it has equality deletes, which fathom does not apply: compact the table, for example in Spark with CALL system.rewrite_data_files(TABLE, options => map('delete-file-threshold', '1'))"
+			s.Unreadable = "it has equality deletes, which fathom does not apply: compact the table, for example in Spark with CALL system.rewrite_data_files(TABLE, options => map('rewrite-all', 'true'))"
 		}
 	}
 	// A deletion vector includes all earlier position deletes.
@@ -93,12 +94,17 @@ func (s *Stored) vector() (v delta.Vector) {
 	return v
 }
 
-// Deleted returns the numbers of a file's deleted rows, or nil if there are none.
-func (t *Table) Deleted(name string, read Read) (*roaring.Bitmap, error) {
-	s := t.Stored[name]
+// Deletes reads the delete files of one user of a table. A file of positions may serve many data files, so it is read only once.
+type Deletes struct {
+	// positions has a function for each such file.
+	positions sync.Map
+}
+
+// Of returns the numbers of a file's deleted rows, or nil if there are none.
+func (x *Deletes) Of(s *Stored, read Read) (*roaring.Bitmap, error) {
 	all := roaring.New()
 	for _, d := range s.deletes {
-		rows, err := t.rowsIn(d, s.URI, read)
+		rows, err := x.rowsIn(d, s.URI, read)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path.Base(d.FilePath()), err)
 		}
@@ -113,14 +119,14 @@ func (t *Table) Deleted(name string, read Read) (*roaring.Bitmap, error) {
 }
 
 // rowsIn returns the rows of a data file that one delete file has.
-func (t *Table) rowsIn(d lib.DataFile, of string, read Read) (*roaring.Bitmap, error) {
+func (x *Deletes) rowsIn(d lib.DataFile, of string, read Read) (*roaring.Bitmap, error) {
 	readFile := func(uri string, use func(io.ReaderAt, int64) error) error { return read(uri, d.FileSizeBytes(), use) }
 	if isVector(d) {
 		// The bytes are those of Delta Lake. Iceberg's size also counts the length before them and the checksum after them.
 		v := delta.Vector{StorageType: "p", PathOrInlineDv: d.FilePath(), Offset: *d.ContentOffset(), SizeInBytes: *d.ContentSizeInBytes() - 8, Cardinality: d.Count()}
 		return v.Rows(readFile)
 	}
-	once, _ := t.positions.LoadOrStore(d.FilePath(), sync.OnceValues(func() (byFile positions, err error) {
+	once, _ := x.positions.LoadOrStore(d.FilePath(), sync.OnceValues(func() (byFile positions, err error) {
 		byFile = positions{}
 		return byFile, readFile(d.FilePath(), byFile.read)
 	}))
@@ -150,11 +156,11 @@ func (p positions) read(in io.ReaderAt, size int64) (err error) {
 		if err != nil {
 			return err
 		}
-		rows, ok := arrays[1].(*array.Int64)
-		if !ok || rows.NullN() > 0 {
-			return errors.New("its positions are not all numbers")
-		}
-		for i, row := range rows.Int64Values() {
+		for i := range arrays[1].Len() {
+			row, ok := numberAt(arrays[1], i)
+			if !ok {
+				return errors.New("its positions are not all numbers")
+			}
 			if row < 0 || row > math.MaxUint32 {
 				return fmt.Errorf("it deletes the row %d, which no file has", row)
 			}
@@ -166,4 +172,18 @@ func (p positions) read(in io.ReaderAt, size int64) (err error) {
 		}
 	}
 	return nil
+}
+
+// numberAt returns an element of a column of integers, which is a dictionary if the file has one.
+func numberAt(a arrow.Array, i int) (n int64, ok bool) {
+	if a.IsNull(i) {
+		return 0, false
+	}
+	switch a := a.(type) {
+	case *array.Dictionary:
+		return numberAt(a.Dictionary(), a.GetValueIndex(i))
+	case *array.Int64:
+		return a.Value(i), true
+	}
+	return 0, false
 }

@@ -37,7 +37,7 @@ func FuzzDamagedTable(f *testing.F) {
 			return
 		}
 		for name, file := range found.Files {
-			if rows, err := found.Deleted(name, read); err == nil && rows != nil && file.Vector.PathOrInlineDv == "" {
+			if rows, err := new(Deletes).Of(found.Stored[name], read); err == nil && rows != nil && file.Vector.PathOrInlineDv == "" {
 				t.Errorf("%s has deleted rows, and nothing tells a follower", name)
 			}
 		}

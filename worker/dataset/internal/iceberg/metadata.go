@@ -1,4 +1,4 @@
-// Package iceberg finds the data files of the current snapshot of an Apache Iceberg table, with their partitions, their deleted
+// Package iceberg finds the data files of a snapshot of an Apache Iceberg table, with their partitions, their deleted
 // rows and the present names of their columns. It opens nothing itself, so that every file passes the caller's checks.
 package iceberg
 
@@ -9,7 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	lib "github.com/apache/iceberg-go"
 )
@@ -32,6 +35,14 @@ type Metadata struct {
 
 	CurrentSnapshot *int64     `json:"current-snapshot-id"`
 	Snapshots       []snapshot `json:"snapshots"`
+	// Refs are the branches and tags.
+	Refs map[string]struct {
+		Snapshot int64  `json:"snapshot-id"`
+		Type     string `json:"type"`
+	} `json:"refs"`
+
+	// defaults are the initial defaults of the fields by their ids, as they are written. The library rounds large integers.
+	defaults map[int]json.RawMessage
 }
 
 type snapshot struct {
@@ -39,6 +50,7 @@ type snapshot struct {
 	Parent       *int64 `json:"parent-snapshot-id"`
 	Written      int64  `json:"timestamp-ms"`
 	ManifestList string `json:"manifest-list"`
+	Schema       *int   `json:"schema-id"`
 	Summary      struct {
 		Operation string `json:"operation"`
 	} `json:"summary"`
@@ -67,7 +79,8 @@ func Parse(in io.Reader) (m *Metadata, err error) {
 	if len(m.Specs) == 0 {
 		m.Specs = []lib.PartitionSpec{lib.NewPartitionSpec(m.OnlySpec...)}
 	}
-	return m, nil
+	m.defaults, err = initialDefaults(text)
+	return m, err
 }
 
 func readBounded(in io.Reader) ([]byte, error) {
@@ -98,6 +111,68 @@ func (m *Metadata) ManifestList() string {
 		return current.ManifestList
 	}
 	return ""
+}
+
+// Choose makes a version the current one, and reports whether the table has it. A version is the id of a snapshot, which may be
+// followed by a dot and the id of a schema, or it is a branch or a tag. As in Spark, a branch has the table's present schema, and a
+// tag or a snapshot has the schema with which it was written.
+func (m *Metadata) Choose(version string) bool {
+	number, schemaNumber, hasSchema := strings.Cut(version, ".")
+	id, err := strconv.ParseInt(number, 10, 64)
+	ref, named := m.Refs[version]
+	if err != nil || m.snapshot(&id) == nil {
+		id, hasSchema = ref.Snapshot, false
+		if !named {
+			return false
+		}
+	}
+	s := m.snapshot(&id)
+	if s == nil {
+		return false
+	}
+	schema := m.CurrentSchema
+	if s.Schema != nil && ref.Type != "branch" {
+		schema = *s.Schema
+	}
+	if hasSchema {
+		if schema, err = strconv.Atoi(schemaNumber); err != nil {
+			return false
+		}
+	}
+	if schema != m.CurrentSchema && !slices.ContainsFunc(m.Schemas, func(s *lib.Schema) bool { return s.ID == schema }) {
+		return false
+	}
+	m.CurrentSnapshot, m.CurrentSchema = &id, schema
+	return true
+}
+
+// Chosen names the current version, so that Choose finds the same rows and columns at any later time. It is empty for a table
+// without a snapshot.
+func (m *Metadata) Chosen() string {
+	switch s := m.snapshot(m.CurrentSnapshot); {
+	case s == nil:
+		return ""
+	case s.Schema != nil && *s.Schema == m.CurrentSchema:
+		return strconv.FormatInt(s.ID, 10)
+	default:
+		return fmt.Sprintf("%d.%d", s.ID, m.CurrentSchema)
+	}
+}
+
+// Versions lists some of the versions that Choose accepts, for messages.
+func (m *Metadata) Versions() []string {
+	const most = 5
+	names := slices.Sorted(maps.Keys(m.Refs))
+	names = names[:min(len(names), most)]
+	for _, s := range slices.Backward(m.Snapshots[max(0, len(m.Snapshots)-most):]) {
+		names = append(names, strconv.FormatInt(s.ID, 10))
+	}
+	return names
+}
+
+// Source differs between two tables that have the same name and the same version, but other files or columns.
+func (m *Metadata) Source() string {
+	return strings.Join([]string{m.Location, m.ManifestList(), m.Properties[nameMapping]}, "\n")
 }
 
 // snapshot returns nil for one that has expired.

@@ -5,13 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/apache/arrow/go/v17/arrow"
 	lib "github.com/apache/iceberg-go"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/parquet"
 )
+
+// nameMapping is the property that says what imported files call the columns.
+const nameMapping = "schema.name-mapping.default"
 
 // readSchema fills in the columns of the current schema.
 func (t *Table) readSchema(m *Metadata) error {
@@ -23,7 +25,7 @@ func (t *Table) readSchema(m *Metadata) error {
 		return errors.New("its metadata are damaged: the current schema is missing")
 	}
 	var imported lib.NameMapping
-	if text, ok := m.Properties["schema.name-mapping.default"]; ok {
+	if text, ok := m.Properties[nameMapping]; ok {
 		if err := json.Unmarshal([]byte(text), &imported); err != nil {
 			return fmt.Errorf("its metadata are damaged: the name mapping: %w", err)
 		}
@@ -34,7 +36,8 @@ func (t *Table) readSchema(m *Metadata) error {
 	t.names = map[int]string{}
 	t.defaults = map[string]string{}
 	t.Mapping = t.addFields("", schema.Fields())
-	return nil
+	t.Within = map[string]string{}
+	return t.addDefaults(m, "", schema.Fields())
 }
 
 // addFormerNames notes what the columns are called in imported files, which have no field ids.
@@ -56,9 +59,6 @@ func (t *Table) addFields(prefix string, fields []lib.NestedField) (all []parque
 		if typ := arrowType(f.Type); typ != nil && prefix == "" {
 			t.Types[name] = typ
 		}
-		if _, plain := f.Type.(lib.PrimitiveType); plain && f.InitialDefault != nil {
-			t.defaults[name] = defaultText(f.InitialDefault)
-		}
 		m := parquet.Mapped{Name: f.Name, ID: int32(f.ID), Stored: t.formerNames[f.ID]}
 		if len(t.formerNames) == 0 {
 			m.Stored = []string{f.Name}
@@ -78,14 +78,6 @@ func members(typ lib.Type) []lib.NestedField {
 		return members(typ.Element)
 	}
 	return nil
-}
-
-// defaultText spells a value of the schema's JSON as a text file would.
-func defaultText(value any) string {
-	if x, ok := value.(float64); ok {
-		return strconv.FormatFloat(x, 'f', -1, 64)
-	}
-	return fmt.Sprint(value)
 }
 
 var arrowTypes = map[string]arrow.DataType{

@@ -1,7 +1,6 @@
 package iceberg
 
 import (
-	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
@@ -12,15 +11,13 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
 
 	lib "github.com/apache/iceberg-go"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/delta"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
-// Table is the current snapshot of a table. Its files are named by their partitions, as in day=2026-12-20/FILE, wherever they lie,
+// Table is a snapshot of a table, and never changes. Its files are named by their partitions, as in day=2026-12-20/FILE, wherever they lie,
 // because writers may put them into random folders, or outside of the table's.
 type Table struct {
 	delta.Table
@@ -32,8 +29,6 @@ type Table struct {
 	formerNames map[int][]string
 	// defaults are the values of columns in the files that are older than they are.
 	defaults map[string]string
-	// positions has a function for each file of position deletes, which reads it once.
-	positions sync.Map
 }
 
 // Stored is a data file.
@@ -47,9 +42,6 @@ type Stored struct {
 
 // Read calls use with the content of a file that the table names. Its size is 0 if the table does not tell it.
 type Read func(uri string, size int64, use func(in io.ReaderAt, size int64) error) error
-
-// manifestsAtOnce is how many are fetched at a time.
-const manifestsAtOnce = 8
 
 // Table reads the manifests of the current snapshot.
 func (m *Metadata) Table(read Read) (t *Table, err error) {
@@ -71,41 +63,6 @@ func (m *Metadata) Table(read Read) (t *Table, err error) {
 	}
 	t.Rewritten = m.rewritten()
 	return t, t.addFiles(m, entries)
-}
-
-// readEntries returns the live data and delete files of a snapshot.
-func readEntries(list string, read Read) ([]lib.ManifestEntry, error) {
-	var manifests []lib.ManifestFile
-	if err := decode(read, list, 0, func(in io.Reader) (err error) {
-		manifests, err = lib.ReadManifestList(in)
-		return err
-	}); err != nil {
-		return nil, err
-	}
-	each, err := parallel.Map(len(manifests), manifestsAtOnce, func(i int) (entries []lib.ManifestEntry, err error) {
-		m := manifests[i]
-		err = decode(read, m.FilePath(), m.Length(), func(in io.Reader) (err error) {
-			entries, err = lib.ReadManifest(m, in, true)
-			return err
-		})
-		// A manifest that is cut off between two blocks is a sound Avro file.
-		if want := int(m.AddedDataFiles() + m.ExistingDataFiles()); err == nil && len(entries) < want {
-			err = fmt.Errorf("its manifest %q has %d of its %d files: copy it again", m.FilePath(), len(entries), want)
-		}
-		return entries, err
-	})
-	return slices.Concat(each...), err
-}
-
-func decode(read Read, uri string, size int64, use func(io.Reader) error) error {
-	err := read(uri, size, func(in io.ReaderAt, size int64) (err error) {
-		defer guard(&err)
-		return use(bufio.NewReader(io.NewSectionReader(in, 0, size)))
-	})
-	if err != nil {
-		return fmt.Errorf("its manifest %q cannot be read: %w", path.Base(uri), err)
-	}
-	return nil
 }
 
 // addFiles names the data files, and gives each its deletes.
@@ -178,6 +135,9 @@ func (t *Table) partitionOf(spec *lib.PartitionSpec, f lib.DataFile) partition {
 		if value := values[field.FieldID]; value != nil {
 			text = field.Transform.ToHumanStrType(nil, value) // the type would only add the zone, which is UTC
 			shown = url.QueryEscape(text)
+			if raw, binary := value.([]byte); binary { // as the files have it, and not in Base64
+				text = string(raw)
+			}
 		}
 		p.folder += url.QueryEscape(field.Name) + "=" + shown + "/"
 		if _, same := field.Transform.(lib.IdentityTransform); same && t.names[field.SourceIDs[0]] != "" {

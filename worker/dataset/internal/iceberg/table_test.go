@@ -1,14 +1,16 @@
 package iceberg
 
 import (
+	"bufio"
 	"bytes"
 	"io"
-	"net/http"
-	"net/http/httptest"
+	"maps"
 	"strings"
-	"sync/atomic"
 	"testing"
 
+	"github.com/apache/arrow/go/v17/arrow"
+	"github.com/apache/arrow/go/v17/arrow/array"
+	"github.com/apache/arrow/go/v17/arrow/memory"
 	lib "github.com/apache/iceberg-go"
 )
 
@@ -89,19 +91,88 @@ func TestAManifestThatLacksFilesIsRefused(t *testing.T) {
 	}
 }
 
-func TestACatalogIsAskedAgainOnlyIfItsFailureMayPass(t *testing.T) {
-	for status, again := range map[int]bool{http.StatusInternalServerError: true, http.StatusForbidden: false} {
-		var calls atomic.Int32
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			if calls.Add(1) == 1 {
-				w.WriteHeader(status)
-			}
-			io.WriteString(w, "{}")
-		}))
-		err := (&Catalog{uri: server.URL}).get(t.Context(), "config", new(struct{}), "")
-		server.Close()
-		if (err == nil) != again {
-			t.Errorf("after the status %d and %d calls: %v", status, calls.Load(), err)
+func TestTheListSaysWhatAManifestHolds(t *testing.T) {
+	var written bytes.Buffer
+	schema := lib.NewSchema(0, lib.NestedField{ID: 1, Name: "a", Type: lib.PrimitiveTypes.Int64})
+	bounds := map[int][]byte{1: []byte("12345678")}
+	entries := []lib.ManifestEntry{entryOf(fileOf(t, lib.EntryContentData, "data").LowerBoundValues(bounds), 1)}
+	listed, err := lib.WriteManifest("manifest", &written, 2, lib.NewPartitionSpec(), schema, 1, entries)
+	if err != nil {
+		t.Fatal(err)
+	}
+	wrong := bytes.Replace(written.Bytes(), []byte("content\x08data"), []byte("content\x0edeletes"), 1)
+	if _, err := lib.ReadManifest(listed, bytes.NewReader(wrong), true); err == nil {
+		t.Fatal("the header is not wrong, or the library accepts that now")
+	}
+	read, err := readManifest(listed, bufio.NewReader(bytes.NewReader(wrong)))
+	if err != nil || len(read) != 1 || len(read[0].DataFile().LowerBoundValues()) > 0 {
+		t.Errorf("got %v, %v, want one entry without its bounds", read, err)
+	}
+}
+
+func TestPositionsMayBeADictionary(t *testing.T) {
+	typ := &arrow.DictionaryType{IndexType: arrow.PrimitiveTypes.Int32, ValueType: arrow.PrimitiveTypes.Int64}
+	positions, err := array.DictArrayFromJSON(memory.DefaultAllocator, typ, "[1, null]", "[7, 9]")
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, ok := numberAt(positions, 0)
+	if _, second := numberAt(positions, 1); first != 9 || !ok || second {
+		t.Errorf("got %d, %v and %v", first, ok, second)
+	}
+}
+
+func parsed(t *testing.T, members string) *Metadata {
+	t.Helper()
+	m, err := Parse(strings.NewReader(`{"format-version": 3, ` + members + "}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func TestDefaultsAreSpelledAsTheFilesWouldHaveThem(t *testing.T) {
+	table, err := parsed(t, `"partition-specs": [{"spec-id": 0, "fields": [{"name": "key", "transform": "identity", "source-id": 2, "field-id": 1000}]}],
+		"schemas": [{"type": "struct", "schema-id": 0, "fields": [
+		{"id": 1, "name": "large", "required": false, "type": "long", "initial-default": 9007199254740993},
+		{"id": 2, "name": "key", "required": false, "type": "binary", "initial-default": "6869"},
+		{"id": 3, "name": "share", "required": false, "type": "double", "initial-default": 2.50E-1},
+		{"id": 4, "name": "none", "required": false, "type": "string", "initial-default": null},
+		{"id": 5, "name": "null", "required": false, "type": {"type": "struct", "fields": [{"id": 6, "name": "a", "required": false, "type": "string", "initial-default": "x"}]}},
+		{"id": 7, "name": "always", "required": false, "initial-default": {}, "type": {"type": "struct", "fields": [{"id": 8, "name": "b", "required": false, "type": "int", "initial-default": 1}]}}]}]`).Table(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := map[string]string{"large": "9007199254740993", "key": "hi", "share": "0.25", "null.a": "x", "always.b": "1"}; !maps.Equal(table.defaults, want) {
+		t.Errorf("the defaults are %q, want %q", table.defaults, want)
+	}
+	if table.Within["null.a"] != "null" || table.Within["always.b"] != "" {
+		t.Errorf("they depend on the structs %q", table.Within)
+	}
+	spec := lib.NewPartitionSpec(lib.PartitionField{SourceIDs: []int{2}, FieldID: 1000, Name: "key", Transform: lib.IdentityTransform{}})
+	file, err := lib.NewDataFileBuilder(spec, lib.EntryContentData, "data", lib.ParquetFile, map[int]any{1000: []byte("ho")}, nil, nil, 1, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p := table.partitionOf(&spec, file.Build()); p.values["key"] != "ho" || p.folder != "key=aG8%3D/" {
+		t.Errorf("the partition is %+v", p)
+	}
+}
+
+func TestVersionsNameASnapshotAndItsSchema(t *testing.T) {
+	const members = `"current-schema-id": 1, "current-snapshot-id": 20,
+		"schemas": [{"type": "struct", "schema-id": 0, "fields": []}, {"type": "struct", "schema-id": 1, "fields": []}],
+		"snapshots": [{"snapshot-id": 5}, {"snapshot-id": 10, "schema-id": 0}, {"snapshot-id": 20, "schema-id": 0}],
+		"refs": {"v1.2": {"snapshot-id": 10, "type": "tag"}, "2026": {"snapshot-id": 10, "type": "branch"}, "gone": {"snapshot-id": 1, "type": "tag"}}`
+	if current := parsed(t, members).Chosen(); current != "20.1" {
+		t.Errorf("the current version is %q", current)
+	}
+	for version, want := range map[string]string{
+		"10": "10", "10.0": "10", "20.1": "20.1", "5": "5.1", "v1.2": "10", "2026": "10.1", "gone": "", "11": "", "10.2": "", "10.x": "",
+	} {
+		m := parsed(t, members)
+		if ok := m.Choose(version); ok != (want != "") || ok && m.Chosen() != want {
+			t.Errorf("%s is %q (%v), want %q", version, m.Chosen(), ok, want)
 		}
 	}
 }

@@ -30,8 +30,9 @@ func (f *Files) deleted(ctx context.Context, file *File) (*roaring.Bitmap, error
 	}
 	ctx = file.fence.Around(ctx)
 	if table := file.Table; table.iceberg != nil {
-		rows, err := table.iceberg.Deleted(file.inTable, f.icebergReader(ctx, table))
+		rows, err := table.deletes.Of(table.iceberg.Stored[file.inTable], f.icebergReader(ctx, table.locate))
 		if err != nil {
+			forget(table.loadedVersion) // the next attempt learns whether it has expired
 			return nil, blame(err, file.Name, "its deleted rows cannot be read: %v; copy all of the Iceberg table, or export it to Parquet")
 		}
 		return rows, nil

@@ -1,6 +1,10 @@
 package place
 
-import "github.com/fathom-train/fathom/ps/bucket"
+import (
+	"errors"
+
+	"github.com/fathom-train/fathom/ps/bucket"
+)
 
 // ErrChanged is wrapped by errors about a file that is not what it was when it was
 // found.
@@ -23,6 +27,8 @@ func (f *Fault) Error() string {
 type None struct{ *Fault }
 
 func (n None) Unwrap() error { return n.Fault }
+
+func isNone(err error) bool { return errors.As(err, new(None)) }
 
 // Damaged is the fault of a file that was reached, and cannot be decompressed.
 type Damaged struct{ *Fault }

@@ -35,7 +35,7 @@ type Files struct {
 	ahead sync.WaitGroup
 	// direct is set by ReadDirectly.
 	direct bool
-	// tables has a *Table, or a nil one, for each folder in which a log was looked for.
+	// tables has a *Table, or a nil one, for each place at which one was looked for, and each version that was asked for.
 	tables sync.Map
 	// listings has the folders of marks that have been listed.
 	listings sync.Map
@@ -120,6 +120,7 @@ func (f *Files) prepare(ctx context.Context, file *File, text Text) (*Content, e
 		content, err = f.derive(ctx, file, text)
 	}
 	if file.immutable && errors.Is(err, fs.ErrNotExist) { // nothing has looked for it so far
+		forget(file.Table.loadedVersion) // the next attempt learns whether it has expired
 		return nil, &Fault{file.Table.Name, fmt.Sprintf("is an Iceberg table whose data file %q is missing: copy all of the table, or name a snapshot that has not expired", file.at.Name())}
 	}
 	if err == nil {

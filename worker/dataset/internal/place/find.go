@@ -96,9 +96,25 @@ func unescape(s string) string {
 // Find returns the files that a name stands for, in the order of their names. A name is
 // a path or a URL, relative to root, with globs; a folder stands for the data files in
 // it. Files that others hide are left out, unless the name asks for them or all is set,
-// and so are those that the marks of their writer do not count.
+// and so are those that the marks of their writer do not count. A name may end with the
+// version of its table.
 func (f *Files) Find(ctx context.Context, root, name string, all bool) ([]File, error) {
-	at, below, err := bucket.Locate(root, name)
+	r := &request{root: root}
+	r.name, r.version = bucket.CutVersion(name)
+	files, err := f.find(ctx, r, all)
+	if err == nil {
+		files, err = pinned(ctx, listed(ctx, files, root, name), root, name)
+	}
+	// A table that has only grown still has all that the job began with.
+	if r.expired != nil && (errors.As(err, new(*Fault)) || err == nil && !unchanged(ctx, name)) {
+		return nil, *r.expired
+	}
+	return files, err
+}
+
+// find is Find without regard to the files that a job began with.
+func (f *Files) find(ctx context.Context, r *request, all bool) ([]File, error) {
+	at, below, err := bucket.Locate(r.root, r.name)
 	if err != nil {
 		return nil, &Fault{Msg: err.Error()}
 	}
@@ -107,9 +123,9 @@ func (f *Files) Find(ctx context.Context, root, name string, all bool) ([]File, 
 	}
 	var files []File
 	if table, pattern, ok := icebergName(at); ok {
-		files, err = f.findIceberg(ctx, table, pattern)
+		files, err = f.findIceberg(ctx, r, table, pattern)
 	} else {
-		files, err = f.findWritten(ctx, at, all)
+		files, err = f.findWritten(ctx, r, at, all)
 	}
 	if err != nil {
 		return nil, err
@@ -122,15 +138,20 @@ func (f *Files) Find(ctx context.Context, root, name string, all bool) ([]File, 
 		}
 		if file.Table != nil {
 			file.Partitions = file.tablePartitions(file.Partitions)
+		} else if r.version != "" {
+			return nil, &Fault{file.Name, fmt.Sprintf("is no part of a version %q of a Delta Lake or Iceberg table: name such a table, or leave out the version", r.version)}
 		}
 	}
 	slices.SortFunc(files, compareFiles)
-	return pinned(ctx, listed(ctx, files, root, name), root, name)
+	return files, nil
 }
 
 // findWritten returns the files of folders and Delta Lake tables that a location stands for.
-func (f *Files) findWritten(ctx context.Context, at bucket.Location, all bool) (files []File, err error) {
-	w, err := f.walk(ctx, at, all)
+func (f *Files) findWritten(ctx context.Context, r *request, at bucket.Location, all bool) (files []File, err error) {
+	w, err := f.walk(ctx, r, at, all)
+	if len(w.found) == 0 && (err == nil || isNone(err)) {
+		err = cmp.Or(w.checkPinnedTables(), err)
+	}
 	if err == nil {
 		err = w.followMarks()
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"path"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset/internal/iceberg"
@@ -51,9 +53,9 @@ func icebergName(at bucket.Location) (table bucket.Location, pattern string, ok 
 	return table, strings.Trim(parts[2], "/"), true
 }
 
-// findIceberg returns the files of a table's current snapshot that match a pattern.
-func (f *Files) findIceberg(ctx context.Context, at bucket.Location, pattern string) (files []File, err error) {
-	table, err := f.icebergTable(ctx, at)
+// findIceberg returns the files of a table that match a pattern.
+func (f *Files) findIceberg(ctx context.Context, r *request, at bucket.Location, pattern string) (files []File, err error) {
+	table, err := f.table(ctx, r, at, func(c choice) (*Table, error) { return f.icebergTable(ctx, at, c) })
 	if err != nil {
 		return nil, err
 	}
@@ -91,37 +93,75 @@ func matchingNames(names []string, pattern string) ([]string, error) {
 		return nil, ErrPattern
 	}
 	wanted := strings.FieldsFunc(pattern, func(r rune) bool { return r == '/' })
-	return slices.DeleteFunc(names, func(name string) bool {
-		elements := strings.Split(name, "/")
-		for depth, element := range elements {
-			if !matches(wanted, depth, element) {
-				return true
-			}
-		}
-		return len(elements) < len(wanted)
-	}), nil
+	return slices.DeleteFunc(names, func(name string) bool { return !covers(wanted, name) }), nil
 }
 
-// icebergTable reads the current snapshot of a table, once for the set.
-func (f *Files) icebergTable(ctx context.Context, at bucket.Location) (*Table, error) {
-	if known, ok := f.tables.Load(at.String()); ok {
-		return known.(*Table), nil
+// icebergTable returns a version of a table. If the context has chosen one that the process has loaded, nothing is read.
+func (f *Files) icebergTable(ctx context.Context, at bucket.Location, c choice) (*Table, error) {
+	var v *loadedVersion
+	var err error
+	if c.pinned || c.held {
+		v = recall(at, c.version)
 	}
-	table := &Table{Name: at.Name()}
+	if v == nil {
+		v, err = f.loadIceberg(ctx, at, c)
+	}
+	var outage iceberg.Outage
+	switch {
+	case errors.As(err, &outage):
+		return nil, &bucket.Error{What: "ask the catalog for " + at.Name(), Why: outage.Error()}
+	case errors.As(err, new(Expired)):
+		return nil, err
+	case err != nil:
+		return nil, blame(err, at.Name(), "is an Iceberg table, and %v")
+	}
+	if fence := bucket.FenceOf(ctx); fence != nil { // another job may have loaded it
+		for _, read := range v.read {
+			if err := fence.Check(read, false); err != nil {
+				return nil, faultOf(err)
+			}
+		}
+	}
+	return &Table{Name: at.Name(), loadedVersion: v}, nil
+}
+
+// loadIceberg reads the metadata of a table, and the manifests of a version unless the process has them.
+func (f *Files) loadIceberg(ctx context.Context, at bucket.Location, c choice) (*loadedVersion, error) {
 	metadata, err := f.icebergMetadata(ctx, at)
-	if outage := (iceberg.Outage{}); errors.As(err, &outage) {
-		return nil, &bucket.Error{What: "ask the catalog for " + table.Name, Why: outage.Error()}
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
-		table.locate = locator(at, metadata)
-		table.iceberg, err = metadata.Table(f.icebergReader(ctx, table))
+	newest := metadata.ManifestList()
+	switch {
+	case c.version == "" || metadata.Choose(c.version):
+	case c.pinned || c.held:
+		return nil, *expiredIn(at.Name(), c.version, "its metadata no longer list it")
+	default:
+		return nil, fmt.Errorf("it has no snapshot, branch or tag %q, which may have expired: name one such as %s", c.version, strings.Join(metadata.Versions(), ", "))
+	}
+	v := &loadedVersion{at: at, version: metadata.Chosen(), source: metadata.Source(), locate: locator(at, metadata)}
+	if known := recall(at, v.version); known != nil && known.source == v.source {
+		return known, nil
+	}
+	var mu sync.Mutex
+	v.iceberg, err = metadata.Table(f.icebergReader(ctx, func(uri string) (bucket.Location, error) {
+		file, err := v.locate(uri)
+		mu.Lock()
+		defer mu.Unlock()
+		v.read = append(v.read, file)
+		return file, err
+	}))
+	if metadata.ManifestList() != newest && (errors.As(err, new(missing)) || errors.Is(err, fs.ErrNotExist)) {
+		return nil, *expiredIn(at.Name(), v.version, "a manifest is gone")
 	}
 	if err != nil {
-		return nil, blame(err, table.Name, "is an Iceberg table, and %v")
+		return nil, err
 	}
-	table.Table = &table.iceberg.Table
-	f.tables.Store(at.String(), table)
-	return table, nil
+	v.Table = &v.iceberg.Table
+	if v.version != "" {
+		remember(v)
+	}
+	return v, nil
 }
 
 func (f *Files) icebergMetadata(ctx context.Context, at bucket.Location) (m *iceberg.Metadata, err error) {
@@ -149,12 +189,21 @@ func (f *Files) icebergMetadata(ctx context.Context, at bucket.Location) (m *ice
 
 // hintedMetadata returns the newest metadata file. A writer commits by giving it its name, and only then updates the hint.
 func (f *Files) hintedMetadata(ctx context.Context, hint bucket.Location) (newest bucket.Location, err error) {
-	var version int
+	text := "1"
 	if err := f.readAt(ctx, hint, func(in io.ReaderAt, size int64) error {
-		_, err := fmt.Fscan(io.NewSectionReader(in, 0, size), &version)
+		if size == 0 { // its writer has died, or is writing it
+			return nil
+		}
+		_, err := fmt.Fscan(io.NewSectionReader(in, 0, size), &text)
 		return err
 	}); err != nil {
 		return hint, fmt.Errorf("its %s cannot be read: %w; name a metadata file", versionHint, err)
+	}
+	version, err := strconv.Atoi(text)
+	if err != nil { // DuckDB and others write the name of the file instead
+		const ending = ".metadata.json"
+		hint.Path = path.Join(path.Dir(hint.Path), strings.TrimSuffix(path.Base(text), ending)+ending)
+		return hint, nil
 	}
 	numbered := func(version int, suffix string) bucket.Location {
 		at := hint
@@ -178,9 +227,9 @@ func (f *Files) hintedMetadata(ctx context.Context, hint bucket.Location) (newes
 }
 
 // icebergReader reads the files that a table names, within the fence of the context.
-func (f *Files) icebergReader(ctx context.Context, table *Table) iceberg.Read {
+func (f *Files) icebergReader(ctx context.Context, locate func(uri string) (bucket.Location, error)) iceberg.Read {
 	return func(uri string, size int64, use func(io.ReaderAt, int64) error) error {
-		at, err := table.locate(uri)
+		at, err := locate(uri)
 		if err != nil {
 			return err
 		}
@@ -197,41 +246,45 @@ func (f *Files) icebergReader(ctx context.Context, table *Table) iceberg.Read {
 // locator returns where the files of a table are. Iceberg stores whole URIs, so those of a copied table still name the original.
 // If the table is named by a file in its own metadata folder, what was in its folder is looked for there.
 func locator(table bucket.Location, m *iceberg.Metadata) func(uri string) (bucket.Location, error) {
-	was, err := hadoopLocation(m.Location)
-	list, listErr := hadoopLocation(m.ManifestList())
+	was := hadoopLocation(m.Location)
 	folder := path.Dir(filepath.ToSlash(table.Path))
-	inside := func(at bucket.Location) (string, bool) {
-		return strings.CutPrefix(at.Name(), strings.TrimSuffix(was.Name(), "/")+"/")
+	inside := func(at bucket.Location) string {
+		if isRelative(at) != isRelative(was) {
+			return ""
+		}
+		return relative(was.Name(), at.Name())
 	}
-	below, ok := inside(list)
-	relocates := err == nil && listErr == nil && ok && path.Dir(below) == metadataFolder && path.Base(folder) == metadataFolder
+	relocates := path.Dir(inside(hadoopLocation(m.ManifestList()))) == metadataFolder && path.Base(folder) == metadataFolder
 	return func(uri string) (bucket.Location, error) {
-		at, err := hadoopLocation(uri)
-		if rest, ok := inside(at); ok && relocates && err == nil {
+		at := hadoopLocation(uri)
+		if rest := inside(at); rest != "" && relocates {
 			at = table
 			at.Path = path.Join(path.Dir(folder), rest)
+		} else if isRelative(at) {
+			return at, fmt.Errorf("it names the file %q, which is no absolute path or URI: name a file in its metadata folder, or %s", uri, iceberg.Export)
 		}
-		return at.WithSettings(table), err
+		return at.WithSettings(table), nil
 	}
 }
+
+// isRelative reports whether a location depends on the working directory of the program that has written it.
+func isRelative(at bucket.Location) bool { return at.Scheme == "file" && !path.IsAbs(at.Path) }
 
 // hadoopSchemes are fathom's for those that writers use. The other file systems have none.
 var hadoopSchemes = map[string]string{"s3a": "s3", "s3n": "s3", "abfs": "azblob", "abfss": "azblob", "wasb": "azblob", "wasbs": "azblob"}
 
 // hadoopLocation reads a URI as Iceberg has it, without escapes. A scheme that fathom lacks is left to whoever opens it.
-func hadoopLocation(uri string) (bucket.Location, error) {
-	if p := strings.TrimPrefix(uri, "file:"); path.IsAbs(p) {
-		return bucket.Location{Scheme: "file", Path: path.Clean(p)}, nil
-	}
+func hadoopLocation(uri string) bucket.Location {
 	scheme, rest, ok := strings.Cut(uri, "://")
 	authority, key, _ := strings.Cut(rest, "/")
-	if !ok || authority == "" || scheme == "file" {
-		return bucket.Location{}, fmt.Errorf("it names the file %q, which is no absolute path or URI: %s", uri, iceberg.Export)
+	if !ok || scheme == "file" || path.IsAbs(uri) {
+		p := strings.TrimPrefix(strings.TrimPrefix(uri, "file://"), "file:")
+		return bucket.Location{Scheme: "file", Path: path.Clean(p)}
 	}
 	at := bucket.Location{Scheme: scheme, Path: key}
 	at.Bucket, _, _ = strings.Cut(authority, "@") // Azure has CONTAINER@ACCOUNT
 	if own, ok := hadoopSchemes[scheme]; ok {
 		at.Scheme = own
 	}
-	return at, nil
+	return at
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/worker/dataset/internal/iceberg"
 )
 
 // icebergDir has tables whose metadata say that they are in /tmp/warehouse/shop. Its README tells their history.
@@ -103,6 +104,40 @@ func TestCatalogsKeepTheirTokenAndTheFence(t *testing.T) {
 		_, err := newFiles(t, NewCache(t.TempDir(), 0)).Find(fence.Around(t.Context()), "", name, false)
 		if !errors.As(err, new(*Fault)) || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), token) {
 			t.Errorf("%s: %v, want %q", name, err, want)
+		}
+	}
+}
+
+func TestAHintMayNameItsMetadataFile(t *testing.T) {
+	const stem = "00005-0c8f1d0e-5a4b-4f0e-9d57-3d1f6a1b2c3d"
+	texts := icebergFiles(t)
+	texts["vectors/metadata/version-hint.text"] = stem
+	texts["vectors/metadata/"+stem+".metadata.json"] = texts["vectors/metadata/v2.metadata.json"]
+	for _, root := range everywhere(t, texts) {
+		// The number at its start would lead to v5, which has a third file.
+		if found, err := newFiles(t, NewCache(t.TempDir(), 0)).Find(t.Context(), root, "vectors/metadata/version-hint.text", false); len(found) != 2 {
+			t.Errorf("in %s: %d files, %v", root, len(found), err)
+		}
+	}
+}
+
+func TestRelativePathsAreFoundOnlyInTheNamedTable(t *testing.T) {
+	named := bucket.Location{Scheme: "file", Path: "/copy/metadata/v1.metadata.json"}
+	for _, c := range []struct{ location, list, file, want string }{
+		{"./lake/t", "lake/t/metadata/snap.avro", "./lake/t/data/a.parquet", "/copy/data/a.parquet"},
+		{"file://lake/t", "file://lake/t/metadata/snap.avro", "file://lake/t/data/a.parquet", "/copy/data/a.parquet"},
+		{".", "metadata/snap.avro", "data/a.parquet", "/copy/data/a.parquet"},
+		{".", "metadata/snap.avro", "/imported/a.parquet", "/imported/a.parquet"},
+		{"s3a://lake/t/", "s3://lake/t/metadata/snap.avro", "s3n://lake/t/data/a.parquet", "/copy/data/a.parquet"},
+		{"lake/t", "lake/t/metadata/snap.avro", "lake/other/a.parquet", ""},
+	} {
+		m, err := iceberg.Parse(strings.NewReader(fmt.Sprintf(
+			`{"format-version": 2, "location": %q, "current-snapshot-id": 1, "snapshots": [{"snapshot-id": 1, "manifest-list": %q}]}`, c.location, c.list)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if at, err := locator(named, m)(c.file); (err != nil) != (c.want == "") || err == nil && at.Name() != c.want {
+			t.Errorf("%+v: %v, %v", c, at, err)
 		}
 	}
 }

@@ -155,13 +155,20 @@ func (f *Files) readAt(ctx context.Context, at bucket.Location, use func(io.Read
 		return storageError{err}
 	}
 	if file == nil {
-		return fmt.Errorf("%q is missing", at.Name())
+		return missing(at.Name())
 	}
 	return f.readRaw(ctx, *file, use)
 }
 
+// missing is the name of a file that a log names, and that is not there.
+type missing string
+
+func (m missing) Error() string { return fmt.Sprintf("%q is missing", string(m)) }
+
 // storageError is a failure to read, which is no fault of the table.
 type storageError struct{ error }
+
+func (s storageError) Unwrap() error { return s.error }
 
 // storage marks the errors of a file as storageError.
 type storage struct{ io.ReaderAt }

@@ -15,7 +15,12 @@ func (f *File) AppearsWhole() bool {
 // NameIn is a name with which Find returns this file alone. It is relative to the root if that is the
 // name that found it, because folders below the root may stand for columns.
 func (f *File) NameIn(root, foundBy string) string {
-	at := f.shown()
+	_, version := bucket.CutVersion(foundBy)
+	return bucket.WithVersion(nameIn(f.shown(), root, foundBy), version)
+}
+
+// nameIn is NameIn for any location, without a version.
+func nameIn(at bucket.Location, root, foundBy string) string {
 	base, err := bucket.Parse(root)
 	if err != nil || bucket.IsURL(foundBy) || filepath.IsAbs(foundBy) {
 		return at.String()

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // Snapshot has the files that each name of a job stood for when the job began.
@@ -22,12 +24,27 @@ type Snapshot map[string][]Entry
 // Selection is a key of a Snapshot that has only some of the files that were there. No other file ever stands in for one of them.
 const Selection = ""
 
-// Entry is a file of a Snapshot. Its name is relative to the root, which may differ between machines.
+// Versions is a key of a Snapshot that has tables instead of files.
+const Versions = "?version"
+
+// Entry is a file or a table of a Snapshot. Its name is relative to the root, which may differ between machines.
 type Entry struct {
 	Name string `json:"name"`
 	Size int64  `json:"size"`
 	// Version is a checksum of its version and its deletion vector.
 	Version uint32 `json:"version"`
+	// At is the version of a table, and Asked the one that the job has named, if any.
+	At    string `json:"at,omitempty"`
+	Asked string `json:"asked,omitempty"`
+}
+
+// AddVersions adds the tables of some files.
+func (s Snapshot) AddVersions(files []File) {
+	for _, f := range files {
+		if f.Table != nil && !slices.Contains(s[Versions], f.Table.named) {
+			s[Versions] = append(s[Versions], f.Table.named)
+		}
+	}
 }
 
 // Entries returns the files that Find has returned for a name.
@@ -36,7 +53,7 @@ func Entries(files []File, root, name string) []Entry {
 	for i, f := range files {
 		vector, _ := f.Vector()
 		// JSON would replace the bytes of a name that are no UTF-8.
-		entries[i] = Entry{string([]rune(f.NameIn(root, name))), f.Size, crc32.ChecksumIEEE(fmt.Append(nil, f.Version, vector))}
+		entries[i] = Entry{Name: string([]rune(f.NameIn(root, name))), Size: f.Size, Version: crc32.ChecksumIEEE(fmt.Append(nil, f.Version, vector))}
 	}
 	return entries
 }
@@ -48,6 +65,10 @@ const shortNames = "sha256"
 func (s Snapshot) Shortened() Snapshot {
 	short := Snapshot{Selection: {{Name: shortNames}}}
 	for pattern, entries := range s {
+		if pattern == Versions {
+			short[pattern] = entries
+			continue
+		}
 		for _, e := range entries {
 			short[pattern] = append(short[pattern], e.shortened())
 		}
@@ -106,6 +127,25 @@ func Pin(ctx context.Context, encoded []byte) context.Context {
 	return context.WithValue(ctx, pinKey{}, &pin{snapshot: snapshot, differences: map[string]difference{}})
 }
 
+// pinnedTables returns the tables of the context's snapshot. pinned reports one that cannot be decoded.
+func pinnedTables(ctx context.Context) []Entry {
+	p, ok := ctx.Value(pinKey{}).(*pin)
+	if !ok {
+		return nil
+	}
+	snapshot, _ := p.snapshot()
+	return snapshot[Versions]
+}
+
+// unchanged reports whether the context's snapshot lists the files of a name, and pinned has last found them as they were.
+func unchanged(ctx context.Context, name string) bool {
+	p := ctx.Value(pinKey{}).(*pin)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	d, listed := p.differences[name]
+	return listed && len(d.gone)+len(d.resized)+len(d.touched) == 0
+}
+
 // pinned leaves out the files that have arrived since the context's snapshot. If one of the snapshot is gone, its records may
 // have got another name, so all files count.
 func pinned(ctx context.Context, files []File, root, name string) ([]File, error) {
@@ -117,23 +157,25 @@ func pinned(ctx context.Context, files []File, root, name string) ([]File, error
 	if err != nil || snapshot[name] == nil {
 		return files, err
 	}
-	unseen := map[string]Entry{}
-	for _, was := range snapshot[name] {
-		unseen[was.Name] = was
+	unseen := map[string]int{}
+	for i, was := range snapshot[name] {
+		unseen[was.Name] = i
 	}
 	var kept []File
+	places := map[bucket.Location]int{}
 	var d difference
 	for i, is := range Entries(files, root, name) {
 		if len(snapshot[Selection]) > 0 {
 			is = is.shortened()
 		}
-		was, ok := unseen[is.Name]
+		place, ok := unseen[is.Name]
 		if !ok {
 			continue
 		}
 		delete(unseen, is.Name)
 		kept = append(kept, files[i])
-		if is.Size != was.Size {
+		places[files[i].at] = place
+		if was := snapshot[name][place]; is.Size != was.Size {
 			d.resized = append(d.resized, is.Name)
 		} else if is.Version != was.Version {
 			d.touched = append(d.touched, is.Name)
@@ -152,6 +194,9 @@ func pinned(ctx context.Context, files []File, root, name string) ([]File, error
 	}
 	if len(d.gone) > 0 {
 		return files, nil
+	}
+	if len(snapshot[Selection]) == 0 { // a table may since have forgotten how old its files are
+		slices.SortStableFunc(kept, func(a, b File) int { return places[a.at] - places[b.at] })
 	}
 	return kept, nil
 }

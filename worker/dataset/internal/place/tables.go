@@ -2,12 +2,15 @@ package place
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"path"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/ps/bucket"
@@ -19,10 +22,28 @@ import (
 type Table struct {
 	// Name is where it lies, for messages.
 	Name string
+	*loadedVersion
+	// named is its entry in a Snapshot.
+	named Entry
+	// past says that Delta Lake has a newer version, so the files of this one may have been vacuumed.
+	past bool
+	// expired is as in a request.
+	expired *Expired
+	deletes iceberg.Deletes
+}
+
+// loadedVersion is what all users of a version of a table share.
+type loadedVersion struct {
 	*delta.Table
-	// iceberg is nil for Delta Lake. locate finds the files that it names.
+	at      bucket.Location
+	version string
+	// source tells it from the same version of a table that has replaced this one.
+	source string
+
+	// iceberg is nil for Delta Lake. locate finds the files that it names, and read are those from which it was loaded.
 	iceberg *iceberg.Table
 	locate  func(uri string) (bucket.Location, error)
+	read    []bucket.Location
 }
 
 // inNamedFolder reports whether a folder above the file is the one that was named, or lies below that.
@@ -136,7 +157,7 @@ func (w *walk) applyTable(root string, table *Table, whole bool) error {
 	}
 	w.found = kept
 	if !whole {
-		return nil
+		return w.checkNotVacuumed(root, table, seen)
 	}
 	if len(table.Files) == 0 && len(kept) == 0 {
 		return None{&Fault{table.Name, "is a Delta Lake table without rows"}}
@@ -150,6 +171,9 @@ func (w *walk) applyTable(root string, table *Table, whole bool) error {
 		if err != nil {
 			return err
 		}
+		if late == nil && table.past {
+			return table.vacuumed(p)
+		}
 		if late == nil {
 			return &Fault{table.Name, fmt.Sprintf("is a Delta Lake table whose data file %q is missing: copy all of the table, or repair it", p)}
 		}
@@ -159,40 +183,122 @@ func (w *walk) applyTable(root string, table *Table, whole bool) error {
 	return nil
 }
 
-// deltaTable reads the log of the table in a folder, once for the set. It returns nil if there is no table.
-func (w *walk) deltaTable(root string) (*Table, error) {
-	at := w.location(root)
-	if known, ok := w.tables.Load(at.String()); ok {
-		return known.(*Table), nil
+// checkNotVacuumed fails if an earlier version of a table has lost a file that the name matches, and that the walk has not seen.
+func (w *walk) checkNotVacuumed(root string, table *Table, seen map[string]bool) error {
+	if !table.past {
+		return nil
 	}
-	log, err := w.list(path.Join(root, delta.LogFolder))
-	if err != nil {
-		return nil, err
+	paths := []string{relative(root, strings.Join(w.pattern, "/"))}
+	if _, one := table.Files[paths[0]]; !one {
+		paths = slices.Sorted(maps.Keys(table.Files))
 	}
-	var table *Table
-	if len(log) > 0 {
-		table = &Table{Name: at.Name()}
-		if table.Table, err = w.replay(log); errors.Is(err, delta.ErrEmpty) {
-			return nil, None{&Fault{table.Name, "is a Delta Lake table, and " + err.Error()}}
-		} else if err != nil {
-			return nil, blame(err, table.Name, "is a Delta Lake table, and %v")
+	for _, p := range paths {
+		if seen[p] || !covers(w.pattern, path.Join(root, p)) {
+			continue
+		}
+		hidden, err := w.stat(w.ctx, w.location(path.Join(root, p)))
+		if err != nil {
+			return err
+		}
+		if hidden == nil {
+			return table.vacuumed(p)
 		}
 	}
-	w.tables.Store(at.String(), table)
-	return table, nil
+	return nil
 }
 
-// replay reads a table from the files of its log. A writer that dies during a checkpoint leaves an empty one, which no reader takes.
-func (w *walk) replay(log []match) (*delta.Table, error) {
+func (t *Table) vacuumed(file string) error {
+	return *expiredIn(t.Name, t.version, fmt.Sprintf("its data file %q is gone", file))
+}
+
+// checkPinnedTables is checkNotVacuumed for a walk that has found no file, and so no table.
+func (w *walk) checkPinnedTables() error {
+	for _, e := range pinnedTables(w.ctx) {
+		at, _, err := bucket.Locate(w.request.root, e.Name)
+		root := strings.TrimSuffix(filepath.ToSlash(at.Path), "/")
+		if err != nil || at.Store() != w.at.Store() || relative(root, filepath.ToSlash(w.at.Path)+"/.") == "" {
+			continue
+		}
+		table, err := w.deltaTable(root)
+		if table == nil {
+			return err
+		}
+		return w.checkNotVacuumed(root, table, nil)
+	}
+	return nil
+}
+
+// deltaTable returns the table in a folder, or nil if there is none.
+func (w *walk) deltaTable(root string) (*Table, error) {
+	at := w.location(root)
+	return w.table(w.ctx, w.request, at, func(c choice) (*Table, error) {
+		log, err := w.list(path.Join(root, delta.LogFolder))
+		if err != nil || len(log) == 0 {
+			return nil, err
+		}
+		table, err := w.replay(at, log, c)
+		switch {
+		case err == nil || errors.As(err, new(*Fault)):
+			return table, err
+		case errors.Is(err, delta.ErrEmpty):
+			return nil, None{&Fault{at.Name(), "is a Delta Lake table, and " + err.Error()}}
+		}
+		return nil, blame(err, at.Name(), "is a Delta Lake table, and %v")
+	})
+}
+
+// replay reads a version from the files of a table's log, unless the process has read the same files before. A writer that dies
+// during a checkpoint leaves an empty one, which no reader takes.
+func (w *walk) replay(at bucket.Location, log []match, c choice) (*Table, error) {
 	files := map[string]File{}
 	for _, m := range log {
 		if m.Size > 0 || !strings.Contains(m.inside, ".checkpoint.") {
 			files[m.inside] = m.File
 		}
 	}
-	return delta.Replay(slices.Collect(maps.Keys(files)), func(name string, use func(io.ReaderAt, int64) error) error {
+	names, past, err := logAt(at.Name(), slices.Collect(maps.Keys(files)), c)
+	if err != nil {
+		return nil, err
+	}
+	number, needed, err := delta.Newest(names)
+	if err != nil {
+		return nil, err
+	}
+	source := sha256.New()
+	for _, name := range needed {
+		fmt.Fprintln(source, name, files[name].Size, files[name].Version)
+	}
+	v := &loadedVersion{at: at, version: strconv.FormatInt(number, 10), source: string(source.Sum(nil))}
+	if known := recall(at, v.version); known != nil && known.source == v.source {
+		return &Table{Name: at.Name(), loadedVersion: known, past: past}, nil
+	}
+	if v.Table, err = delta.Replay(names, func(name string, use func(io.ReaderAt, int64) error) error {
 		return w.readRaw(w.ctx, files[name], use)
-	})
+	}); err != nil {
+		return nil, err
+	}
+	remember(v)
+	return &Table{Name: at.Name(), loadedVersion: v, past: past}, nil
+}
+
+// logAt returns the names that the log of a table had at a chosen version, and whether it has a newer one.
+func logAt(table string, names []string, c choice) (_ []string, past bool, err error) {
+	newest, _, err := delta.Newest(names)
+	if c.version == "" || err != nil {
+		return names, false, err
+	}
+	number, err := strconv.ParseInt(c.version, 10, 64)
+	if err != nil || number < 0 || number > newest {
+		if c.pinned || c.held { // this may be a copy that lags, so the list of the job's files decides
+			return names, false, nil
+		}
+		return nil, false, &Fault{table, fmt.Sprintf("is a Delta Lake table, and has no version %q: name a number up to %d", c.version, newest)}
+	}
+	names, whole := delta.UpTo(names, number)
+	if !whole {
+		return nil, false, *expiredIn(table, c.version, "its log no longer reaches back to it")
+	}
+	return names, number < newest, nil
 }
 
 // tablePartitions returns the columns that the log of its table gives a file, after those of the folders above the table.

@@ -20,9 +20,10 @@ import (
 // returns every error but that something does not exist. marks.go then decides which of the files count.
 type walk struct {
 	*Files
-	ctx   context.Context
-	fence *bucket.Fence
-	at    bucket.Location
+	ctx     context.Context
+	request *request
+	fence   *bucket.Fence
+	at      bucket.Location
 	// pattern has the elements of the name. With all, its wildcards match hidden names too.
 	pattern []string
 	all     bool
@@ -48,8 +49,8 @@ type match struct {
 }
 
 // walk finds the files at a location.
-func (f *Files) walk(ctx context.Context, at bucket.Location, all bool) (*walk, error) {
-	w := &walk{Files: f, ctx: ctx, fence: bucket.FenceOf(ctx), at: at, all: all, hidden: map[string]bool{}}
+func (f *Files) walk(ctx context.Context, r *request, at bucket.Location, all bool) (*walk, error) {
+	w := &walk{Files: f, ctx: ctx, request: r, fence: bucket.FenceOf(ctx), at: at, all: all, hidden: map[string]bool{}}
 	w.streams = map[string]map[string]bool{}
 	if at.Scheme == "file" {
 		return w, w.overDisk()
@@ -75,6 +76,17 @@ func matches(pattern []string, depth int, name string) bool {
 	}
 	ok, _ := path.Match(pattern[depth], name) // a bad pattern matches nothing, and is reported apart
 	return ok
+}
+
+// covers reports whether a slashed path matches a pattern, or lies in a folder that does.
+func covers(pattern []string, p string) bool {
+	elements := strings.Split(p, "/")
+	for depth, element := range elements {
+		if !matches(pattern, depth, element) {
+			return false
+		}
+	}
+	return len(elements) >= len(pattern)
 }
 
 // enters reports whether the walk takes the file or folder at a slashed path, whose last element is at some depth.

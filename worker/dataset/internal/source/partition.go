@@ -70,7 +70,7 @@ func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, e
 		if p.columns[i] == nil && f.Found.Table != nil {
 			p.columns[i] = tableColumn(&f.Found, own, column)
 		}
-		if slices.Contains(absent, column) {
+		if slices.Contains(absent, column) || lacksItsStruct(&f.Found, own, column) {
 			p.columns[i] = &place.Partition{Column: column, Missing: true}
 		}
 		if p.columns[i] == nil {
@@ -110,6 +110,14 @@ func tableColumn(f *place.File, own []string, column string) *place.Partition {
 		return &f.Partitions[k]
 	}
 	return &place.Partition{Column: name, Missing: true}
+}
+
+// lacksItsStruct reports whether a column is a field with a default value, and the file is older than the struct around it.
+func lacksItsStruct(f *place.File, own []string, column string) bool {
+	if f.Table == nil || f.Table.Within[column] == "" {
+		return false
+	}
+	return !slices.ContainsFunc(own, func(name string) bool { return strings.HasPrefix(name, f.Table.Within[column]+".") })
 }
 
 // ColumnNames returns the names of a file's columns, with those of its folders and its table; none

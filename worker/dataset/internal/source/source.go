@@ -234,7 +234,7 @@ func FaultOf(err error, about string) error {
 	if errors.As(err, new(place.Damaged)) {
 		return input
 	}
-	return fault.Caused{Err: input, Cause: job.CauseUnreachable}
+	return fault.Caused{Err: input, Cause: job.CauseUnreachable, Lasts: errors.As(err, new(place.Expired))}
 }
 
 // checkParts refuses more files than there can be parts.
