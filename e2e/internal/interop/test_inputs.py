@@ -124,10 +124,15 @@ def test_short_lived_items_get_a_warning_and_the_query_of_the_manual_sees_only_t
     log = pd.DataFrame({"time": time, "item": [f"i{i}" for i in item], "site": rng.choice(list("abc"), len(item)), "label": label})
     log.to_parquet("log.parquet")
     assert any("item is important" in warning for warning in fathom("run", "log.parquet", "--workdir=model", *QUICK)["warnings"])
+    log["user"] = rng.integers(20, size=len(log))
+    log.to_parquet("log.parquet")
     duckdb.sql((Path(__file__).parents[3] / "docs/new-items.md").read_text().split("```sql")[1].split("```")[0])
     for row in pd.read_parquet("past.parquet")[::60].itertuples():
-        own = log[log["item"] == row.item]
-        ago = (row.time - own["time"]).dt.total_seconds()
-        labels = own["label"][ago.between(300, 86400)]
-        wanted = ago.max(), ago.between(1, 3600).sum(), (labels.sum() + 1) / (len(labels) + 10)
-        assert (row.item_age, row.item_count, row.item_click_rate) == pytest.approx(wanted)
+        for column in "item", "user":
+            own = log[log[column] == getattr(row, column)]
+            ago = (row.time - own["time"]).dt.total_seconds()
+            labels = own["label"][ago.between(300, 86400)]
+            wanted = ago.max(), ago.between(1, 3600).sum(), (labels.sum() + 1) / (len(labels) + 10)
+            assert [getattr(row, f"{column}_{name}") for name in ("age", "count", "click_rate")] == pytest.approx(wanted)
+        labels = log["label"][(row.time - log["time"]).dt.total_seconds().between(300, 3600)]
+        assert row.log_click_rate == pytest.approx((labels.sum() + 1) / (len(labels) + 10))
