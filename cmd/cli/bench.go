@@ -105,7 +105,7 @@ func (f *benchFlags) add(cmd *cobra.Command) {
 	flags.IntSliceVar(&f.Hidden, "hidden", []int{400, 400, 400}, "step, cluster: widths of the hidden layers")
 	flags.IntVar(&f.Batch, "batch", 4096, "step, cluster: batch size")
 	flags.IntVar(&f.Batches, "batches", 8, "step, cluster: number of distinct generated batches")
-	flags.IntVar(&f.Lanes, "lanes", 0, "step, cluster: lanes of a step (default 1; cluster 4)")
+	flags.IntVar(&f.Lanes, "lanes", 0, "step, cluster: micro-batches (lanes) of a step (default 1; cluster 4)")
 	flags.IntVar(&f.Shards, "shards", 0, "step, cluster: shards (default 1; cluster 4)")
 	addSets(cmd, &f.Sets)
 	flags.IntVar(&f.Workers, "workers", 2, "cluster: worker processes")

@@ -29,7 +29,7 @@ func (a *app) newFollow() *cobra.Command {
 	var f controlFlags
 	var page string
 	cmd := &cobra.Command{
-		Use: "follow [WORKDIR|STORE]", Short: "Show and correct the files of continuous training", Args: cobra.MaximumNArgs(1),
+		Use: "follow [WORKDIR|STORE]", Short: "Show and correct the files of continual training", Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			var told *proto.Follower
 			if len(args) > 0 {
@@ -51,7 +51,7 @@ func (a *app) newFollow() *cobra.Command {
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&page, "report", "", "also write the history with its charts to this HTML file")
-	cmd.Long = `Show and correct the files of continuous training.
+	cmd.Long = `Show and correct the files of continual training.
 
 A follower (fathom run JOB --follow) trains on every new day and publishes a model
 after each. Corrections and backfills go into its next retraining.
@@ -70,7 +70,7 @@ cluster either: the follower carries them out when it runs next.`
 	cmd.AddCommand(
 		a.correctionCommand("leave-out FILE...", "Exclude a file: roll back to the model before it, and retrain the later files", cobra.MinimumNArgs(1),
 			func(args []string) *proto.FollowRequest { return &proto.FollowRequest{LeaveOut: args} }),
-		a.correctionCommand("retry [FILE...]", "Train on files that were set aside; naming a file also overrules the publishing gate", cobra.ArbitraryArgs,
+		a.correctionCommand("retry [FILE...]", "Train on files that were set aside (quarantined); naming a file also overrules the publishing gate", cobra.ArbitraryArgs,
 			func(args []string) *proto.FollowRequest {
 				if len(args) == 0 {
 					args = []string{"*"}
@@ -82,7 +82,7 @@ cluster either: the follower carries them out when it runs next.`
 				to, err := modelBefore(f, args)
 				return &proto.FollowRequest{BackTo: to}, err
 			}),
-		a.followCommand("stop", "Stop continuous training; a later --follow resumes from the published models", cobra.NoArgs,
+		a.followCommand("stop", "Stop continual training; a later --follow resumes from the published models", cobra.NoArgs,
 			func(*proto.Follower, []string) (*proto.FollowRequest, error) {
 				return &proto.FollowRequest{Stop: true}, nil
 			}))

@@ -106,7 +106,7 @@ func (a *app) newJobPropose() *cobra.Command {
 	var o output
 	cmd := &cobra.Command{
 		Use:   "propose SHORT.yaml",
-		Short: "Print the job that fills in a short one, as fathom guesses it from the data",
+		Short: "Print the job that fills in a short one, as fathom infers it from the data",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.follow = f.publish != ""
@@ -127,7 +127,7 @@ func (a *app) newJobPropose() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&f.publish, "publish", "", "model store of a follower, which keeps the first guesses for good")
+	cmd.Flags().StringVar(&f.publish, "publish", "", "model store of a continual training, which keeps the schema that was first inferred")
 	o.add(cmd)
 	return cmd
 }

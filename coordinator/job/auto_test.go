@@ -165,8 +165,8 @@ func TestExplainTellsWhatFollowsFromTheRows(t *testing.T) {
 		t.Fatal(err)
 	}
 	for rows, want := range map[int64][]string{
-		0:       {"# default for 1,000,000 rows; another one when they are counted", "--train-rows N", "until the rows are counted"},
-		200_000: {"batch_size: 2048 # default for 200,000 rows", "# restore_best: true once checkpoints have a place"},
+		0:       {"# default for 1,000,000 records; another one when they are counted", "--train-rows N", "until the records are counted"},
+		200_000: {"batch_size: 2048 # default for 200,000 records", "# restore_best: true once checkpoints have a place"},
 	} {
 		var b bytes.Buffer
 		if err := j.Explain(&b, given, rows); err != nil {

@@ -64,7 +64,7 @@ type marks struct {
 // marked returns the job as it is explained for a training split of so many rows: with
 // what follows from them, or, when they are not known, with guesses that are marked.
 func (j *Job) marked(given Given, trainRows int64) (*Job, marks) {
-	m := marks{given: given, rows: "default for " + group(trainRows) + " rows"}
+	m := marks{given: given, rows: "default for " + group(trainRows) + " records"}
 	if j.hasRecipe() {
 		return j.markedByRecipe(m, trainRows)
 	}
@@ -74,7 +74,7 @@ func (j *Job) marked(given Given, trainRows int64) (*Job, marks) {
 		}
 	}
 	if trainRows <= 0 {
-		m.rows = "default for " + group(assumedRows) + " rows; another one when they are counted"
+		m.rows = "default for " + group(assumedRows) + " records; another one when they are counted"
 		return j, m
 	}
 	s := j.ForRows(trainRows)
@@ -102,14 +102,14 @@ func (j *Job) summary(w io.Writer, size Size, idle []string) error {
 	t, trainRows := j.Spec.Train, size.Records
 	switch {
 	case j.Spec.Data.InTime():
-		fmt.Fprintf(w, "# steps: every training file is scored, then trained on in rows / %s steps, rounded up; fathom data inspect lists the files\n", group(int64(t.BatchSize)))
+		fmt.Fprintf(w, "# steps: every training file is scored, then trained on in records / %s steps, rounded up; fathom data inspect lists the files\n", group(int64(t.BatchSize)))
 	case trainRows > 0:
-		fmt.Fprintf(w, "# steps: %s per epoch, %s in all; %s rows in batches of %s, each in %d lanes\n",
+		fmt.Fprintf(w, "# steps: %s per epoch, %s in all; %s records in batches of %s, each in %d lanes\n",
 			group(j.StepsPerEpoch(trainRows)), group(j.Steps(trainRows)), group(trainRows), group(int64(t.BatchSize)), t.Lanes)
 	case len(j.Spec.Auto) > 0:
-		fmt.Fprintf(w, "# steps: known once the rows are counted, as are the settings above that depend on them; --train-rows N shows what they will be\n")
+		fmt.Fprintf(w, "# steps: known once the records are counted, as are the settings above that depend on them; --train-rows N shows what they will be\n")
 	default:
-		fmt.Fprintf(w, "# steps: known once the rows are counted; rows / %s per epoch, rounded up, and %d epochs\n",
+		fmt.Fprintf(w, "# steps: known once the records are counted; records / %s per epoch, rounded up, and %d epochs\n",
 			group(int64(t.BatchSize)), t.Epochs)
 	}
 	if j.Growth().Doublings > 0 && trainRows > 0 {
@@ -167,6 +167,10 @@ func (j *Job) summary(w io.Writer, size Size, idle []string) error {
 	}
 	fmt.Fprintf(w, "# memory of one server, predicted: %s for %s rows of %d bytes, %s%s for the network, %s for the process; give it %s\n",
 		mebibytes(m.Rows), of, m.Row, counts, mebibytes(m.Dense), mebibytes(m.Process), mebibytes(m.Wanted))
+	if !known && size.IDs > 0 && all > size.IDs {
+		fmt.Fprintf(w, "# of these rows, %s are beyond the %s of --rows: they belong to count and target encodings, or to tables of a fixed size\n",
+			group(all-size.IDs), group(size.IDs))
+	}
 	j.explainIDs(w, tables, m)
 	if err := j.explainCluster(w, size, known || size.IDs > 0); err != nil {
 		return err
@@ -178,7 +182,7 @@ func (j *Job) summary(w io.Writer, size Size, idle []string) error {
 		fmt.Fprintln(w, "# restore_best: true once checkpoints have a place, which fathom run gives them")
 	}
 	if len(j.Spec.Auto) > 0 {
-		fmt.Fprintf(w, "# digest: %s until the rows are counted, then that of the job with all values\n", j.Digest())
+		fmt.Fprintf(w, "# digest: %s until the records are counted, then that of the job with all values\n", j.Digest())
 		return nil
 	}
 	fmt.Fprintf(w, "# digest: %s\n", j.Digest())

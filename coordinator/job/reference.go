@@ -153,7 +153,7 @@ var dataRules = map[string]rule{
 	"spec.data":                     means("Where the records are and how to read them. See [data](data.md).").mustBeGiven(),
 	"spec.data.root":                means("The directory or URL (`s3://`, `gs://`, `azblob://`, `file://`) that file names are relative to. A relative root is resolved against the job file, or against the current directory if it is given with `--set`.").byDefault("the directory of the job file"),
 	"spec.data.format":              means("The file format. `synthetic` generates records instead of reading files.").of(FormatNames(nil)...).mustBeGiven(),
-	"spec.data.train":               means("The files, globs, folders or URLs of the training split. The matches of a glob are read in order of their names. Leave it out for the `synthetic` format."),
+	"spec.data.train":               means("The files, globs, folders or URLs of the training split, or a [Delta Lake or Iceberg table](lakehouse.md). The matches of a glob are read in order of their names. Leave it out for the `synthetic` format."),
 	"spec.data.valid":               means("The files or globs of the validation split."),
 	"spec.data.test":                means("The files or globs of the test split."),
 	"spec.data.order":               means("With `time`, the training files are trained on one after another, in the order in which `train` lists them. Records are shuffled only within a file, and each file is evaluated before it is trained on (progressive validation). See [training in time order](incremental-training.md#training-in-time-order).").of("", OrderTime).byDefault("all files are shuffled together"),

@@ -57,8 +57,8 @@ func (r *Result) briefLines() []string {
 	} else if len(r.Parts) == 0 || len(r.Metrics) > 0 {
 		lines = slices.Concat(lines, []string{""}, r.measured().scoreLines())
 	}
-	if share, ok := r.teacherShare(); ok {
-		lines = append(lines, fmt.Sprintf("%.2f of the way from 0.5 to the teacher's %.4f", share, r.TeacherAUC))
+	if _, ok := r.teacherShare(); ok {
+		lines = append(lines, bestPossibleLine(r.TeacherAUC))
 	}
 	lines = slices.Concat(lines, r.groupLines(), r.finalLines(), r.Importance.topLines(briefFeatures), warningLines(r.Warnings, nil))
 	lines = slices.Concat(lines, r.baselineLines(), r.Profile.Lines(), []string{""}, r.searchLines())

@@ -36,7 +36,7 @@ func WriteData(w io.Writer, r *dataset.Report) {
 		fmt.Fprintf(w, "%s bad records are left out\n", show.Grouped(r.BadRecords))
 	}
 	if r.TeacherAUC > 0 {
-		fmt.Fprintf(w, "the teacher's auc on test is %.4f\n", r.TeacherAUC)
+		fmt.Fprintln(w, bestPossibleLine(r.TeacherAUC))
 	}
 	fmt.Fprintln(w)
 	rows = [][]string{{"field", "type", "stored", "distinct", "missing", "unknown", "values", "most frequent, or the range"}}

@@ -248,6 +248,11 @@ func (r *Result) addScores(scores []*proto.Score, stage string, restored bool) {
 	}
 }
 
+// bestPossibleLine states the test AUC of the hidden model that has generated the data.
+func bestPossibleLine(auc float64) string {
+	return fmt.Sprintf("best possible test AUC on these generated data: %.4f", auc)
+}
+
 // teacherShare is how far the test AUC has come on the way from 0.5, a coin, to
 // the teacher's.
 func (r *Result) teacherShare() (share float64, ok bool) {

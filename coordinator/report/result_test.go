@@ -135,7 +135,7 @@ func TestSummaryFitsEightyColumns(t *testing.T) {
 	for _, want := range []string{
 		"small: done in 8.0s",
 		"valid      100  0.7100    0.5500",
-		"0.80 of the way from 0.5 to the teacher's 0.7500",
+		"best possible test AUC on these generated data: 0.7500",
 		"512.0 TiB", "500 samples/s", "ps 2.5s, worker 4.0s", "workers 2, servers 3, shards 4, replicas 3",
 		"restarts coordinator once, ps-1 2 times", "00112233445566778899aabbccddeeff",
 	} {
@@ -155,7 +155,7 @@ func TestSummaryWithoutEvaluation(t *testing.T) {
 	}
 	var out bytes.Buffer
 	r.WriteSummary(&out)
-	if !strings.Contains(out.String(), "no split was evaluated") || strings.Contains(out.String(), "teacher") || strings.Contains(out.String(), "\nall ") {
+	if !strings.Contains(out.String(), "no split was evaluated") || strings.Contains(out.String(), "best possible") || strings.Contains(out.String(), "\nall ") {
 		t.Errorf("summary:\n%s", out.String())
 	}
 }

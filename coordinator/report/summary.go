@@ -29,8 +29,8 @@ func (r *Result) WriteSummary(w io.Writer) {
 	if r.Stopped != "" && r.Recommender == nil {
 		lines = append(lines, fmt.Sprintf("stopped early after step %s: %s", show.Grouped(r.stepsBefore()), r.Stopped))
 	}
-	if share, ok := r.teacherShare(); ok {
-		lines = append(lines, fmt.Sprintf("%.2f of the way from 0.5 to the teacher's %.4f", share, r.TeacherAUC))
+	if _, ok := r.teacherShare(); ok {
+		lines = append(lines, bestPossibleLine(r.TeacherAUC))
 	}
 	lines = append(lines, r.finalLines()...)
 	lines = append(lines, r.comparisonLines()...)

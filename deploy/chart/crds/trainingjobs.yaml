@@ -1145,8 +1145,9 @@ spec:
                     type: array
                   train:
                     description: The files, globs, folders or URLs of the training
-                      split. The matches of a glob are read in order of their names.
-                      Leave it out for the `synthetic` format.
+                      split, or a Delta Lake or Iceberg table. The matches of a glob
+                      are read in order of their names. Leave it out for the `synthetic`
+                      format.
                     items:
                       type: string
                     type: array

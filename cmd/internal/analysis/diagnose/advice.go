@@ -40,6 +40,8 @@ func (c *candidate) advise(r *probe.Records, above []*candidate) string {
 	const keep = ", but it may matter together with other fields; keep it, and check after training"
 	repeats := r.N >= rare*int64(c.Values)
 	switch {
+	case c.unused:
+		return ""
 	case c.Alone > leak:
 		return "nearly the label itself; if it is known only after the click, remove it"
 	case c.tells() || c.tied:

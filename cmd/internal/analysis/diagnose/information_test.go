@@ -79,6 +79,23 @@ func TestInformationIsWhatWasPlanted(t *testing.T) {
 	}
 }
 
+func TestAnUnusedFieldGetsNoAdvice(t *testing.T) {
+	r, fields := records(4000, []string{"a", "coin", "time"}, func(r *rand.Rand) ([]int, float64) {
+		a := r.IntN(2)
+		return []int{a, r.IntN(2), r.IntN(2)}, sigmoid(float64(4*a - 2))
+	})
+	fields[2].Unused = true
+	got, err := Inform(t.Context(), r, fields)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range got.Fields {
+		if advised := f.Advice != ""; advised != (f.Name == "coin") {
+			t.Errorf("the advice about %s is %q", f.Name, f.Advice)
+		}
+	}
+}
+
 // shareOfA is I(label; a) / H(label) of the planted labels.
 func shareOfA(shares []float64) float64 {
 	of := make([]float64, len(shares))

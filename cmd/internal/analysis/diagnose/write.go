@@ -81,7 +81,7 @@ func (i *Information) Write(w io.Writer) {
 	}
 	writeTable(w, "lrrr", append(rows, []string{"together", "", percent(i.Together), ""}))
 	for _, p := range i.Pairs {
-		todo.add(show.Clip(text.Line(p.Fields[0]+" x "+p.Fields[1]), 62)+" +"+percent(p.Adds), "these fields interact; use a model other than lr")
+		todo.add(show.Clip(text.Line(p.Fields[0]+" x "+p.Fields[1]), 62)+" +"+percent(p.Adds), "these fields interact, which every model but lr can learn")
 	}
 	todo.write(w)
 }

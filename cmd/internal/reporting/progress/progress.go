@@ -2,6 +2,7 @@
 package progress
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -101,6 +102,17 @@ func writeEventText(w io.Writer, now time.Time, e event) {
 	fmt.Fprintf(w, "%s %s\n", now.Format(time.TimeOnly), eventText(e))
 }
 
+// restartPurpose says why a job that has trained is in the phase starting again. It is empty for any other job.
+func restartPurpose(s *proto.JobStatus) string {
+	switch {
+	case s.GetPhase() != proto.Phase_PHASE_STARTING || s.GetStep() == 0:
+		return ""
+	case s.GetFinalStage() != nil && s.GetStep() == s.GetFirstStep():
+		return "prepares the final stage"
+	}
+	return "restores the model from a checkpoint"
+}
+
 func eventText(e event) string {
 	s := e.status
 	switch e.kind {
@@ -114,7 +126,7 @@ func eventText(e event) string {
 		return "data: " + e.notice.String()
 	case eventPhase:
 		if s.GetPhase() != proto.Phase_PHASE_TRAINING || s.GetStep() == 0 {
-			return strings.TrimSuffix(report.Phase(s.GetPhase())+": "+s.GetDetail(), ": ")
+			return strings.TrimSuffix(report.Phase(s.GetPhase())+": "+cmp.Or(s.GetDetail(), restartPurpose(s)), ": ")
 		}
 	}
 	made, of := report.Steps(s)

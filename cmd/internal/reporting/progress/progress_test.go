@@ -156,6 +156,21 @@ func TestEarlyStoppingLeavesTheEndOpen(t *testing.T) {
 	}
 }
 
+func TestASecondStartSaysWhatItIsFor(t *testing.T) {
+	t.Parallel()
+	for want, s := range map[string]*proto.JobStatus{
+		"starting":                   {},
+		"starting: waits for worker": {Step: 90, Detail: "waits for worker"},
+		"starting: restores the model from a checkpoint": {Step: 90},
+		"starting: prepares the final stage":             {Step: 90, FirstStep: 90, FinalStage: &proto.FinalStage{}},
+	} {
+		s.Phase = proto.Phase_PHASE_STARTING
+		if got := eventText(event{kind: eventPhase, status: s}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestScoresSayWhetherTheyAreOfASample(t *testing.T) {
 	t.Parallel()
 	s := jobtest.Training(51)

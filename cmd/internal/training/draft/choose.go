@@ -333,7 +333,9 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 			open, gained = open[1:], gained+best.gain
 			c.model.keep(best.coded, penalty) // also if the network learns it, so that no other cross stands in for it
 			if learned {
-				c.fields = append(c.fields, c.fieldOf(best).leave("on later records, the embeddings of its fields predict better"))
+				tried := c.fieldOf(best)
+				crossed := strings.Join(tried.Cross, " and ")
+				c.fields = append(c.fields, tried.leave("this cross of %s was tried, but their embeddings predict later records better", crossed))
 			} else {
 				chosen = append(chosen, best)
 				extend(best)

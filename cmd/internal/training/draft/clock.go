@@ -61,7 +61,7 @@ func findClock(columns, later []*column, skip func(*column) bool) (found *column
 		case i == 0:
 			found = c.column
 		default:
-			others = append(others, quote(c.name)+" could be it too")
+			others = append(others, quote(c.name)+" would also do")
 		}
 	}
 	if len(others) == 0 {
@@ -74,7 +74,7 @@ func findClock(columns, later []*column, skip func(*column) bool) (found *column
 	if len(others) > clocksNamed {
 		others = append(others[:clocksNamed], fmt.Sprintf("%d more have times", len(others)-clocksNamed))
 	}
-	return found, fmt.Sprintf("time of a record: %s; %s; choose with --clock COLUMN", name, strings.Join(others, "; "))
+	return found, fmt.Sprintf("time column: %s; %s; choose with --clock COLUMN", name, strings.Join(others, "; "))
 }
 
 // clocksNamed bounds the other candidates in a remark.

@@ -19,7 +19,7 @@ func TestTheClockIsFoundByItsValues(t *testing.T) {
 		return []any{flag(r.IntN(200) < member), fmt.Sprint("m", member), day(member * 7 % 300), day(seen), day(seen - 1 - r.IntN(30))}
 	})
 	expect(t, jobFor(t, tables, Options{}), `holdout: \{column: seen,`, `\{name: member\}`,
-		`booked could be it too`, `not joined, because each member has only one`, `name: seen.*clock: true`, `final_stage: \{\}`)
+		`booked would also do`, `not joined, because each member has only one`, `name: seen.*clock: true`, `final_stage: \{\}`)
 	expect(t, jobFor(t, tables, Options{Columns: map[string]string{"time": "booked"}}), `holdout: \{column: booked,`)
 	expect(t, jobFor(t, tables, Options{Columns: map[string]string{"time": ""}}), `holdout: \{valid: 0.1`, `!clock: true`)
 }

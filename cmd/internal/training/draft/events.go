@@ -79,7 +79,7 @@ func (d *Draft) findID(role string, candidates []*column) *column {
 		case not != "":
 			others = append(others, fmt.Sprintf("not %s, because %s", quote(c.name), not))
 		case c != found:
-			others = append(others, quote(c.name)+" could be it too")
+			others = append(others, quote(c.name)+" would also do")
 		}
 	}
 	if len(others) > 0 {

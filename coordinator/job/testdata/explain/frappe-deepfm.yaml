@@ -106,7 +106,7 @@ spec:
 #       - {name: fm, type: fm, inputs: [embedding]}  # [1], 300 FLOPs
 #       - {name: mlp, type: mlp, inputs: [embedding], hidden: [400, 400, 400], outputs: 1, dropout: 0.2, batch_norm: true}  # [1], 364,001 parameters, 728,002 FLOPs
 #       - {name: logit, type: add, inputs: [first_order, fm, mlp]}  # [1], 2 FLOPs
-# steps: 50 per epoch, 5,000 in all; 202,027 rows in batches of 4,096, each in 2 lanes
+# steps: 50 per epoch, 5,000 in all; 202,027 records in batches of 4,096, each in 2 lanes
 # parameters: 364,001 of the network, and 11 per row of the table
 # memory of one server, predicted: 149 MiB for every 1,000,000 rows of 156 bytes, 6 MiB for the network, 168 MiB for the process; give it 322 MiB
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 2 lanes

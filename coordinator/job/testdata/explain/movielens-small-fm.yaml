@@ -144,7 +144,7 @@ spec:
 #       With less momentum, a row responds sooner. In a warm start, its momentum moves only when its value occurs, which may be days later.
 # ~ train.frequent_share: 1
 #       The rows that most records read would all correct the same error, and overshoot together.
-# steps: known once the rows are counted, as are the settings above that depend on them; --train-rows N shows what they will be
+# steps: known once the records are counted, as are the settings above that depend on them; --train-rows N shows what they will be
 # parameters: 1 of the network, and 11 per row of the table
 # memory of one server, predicted: 195 MiB for every 1,000,000 rows of 204 bytes, less than 1 MiB for the network, 142 MiB for the process; give it 337 MiB
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
@@ -156,4 +156,4 @@ spec:
 # what to add: twice the servers (1.1 times as fast)
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # disks and the least number of servers: --rows N shows them for tables of N rows
-# digest: 2f5e4984b904bdf31adb94c30202ce97cdc4a155da641e59f295926465aea84f until the rows are counted, then that of the job with all values
+# digest: 2f5e4984b904bdf31adb94c30202ce97cdc4a155da641e59f295926465aea84f until the records are counted, then that of the job with all values

@@ -64,77 +64,77 @@ spec:
   model:
     name: deepfm
     embedding_dim: 8
-    hidden: [128, 64] # default for 1,500,000 rows
+    hidden: [128, 64] # default for 1,500,000 records
   embedding:
-    tables: per_field # default for 1,500,000 rows
+    tables: per_field # default for 1,500,000 records
     method: rows # default
     precision: f32 # default
-    min_count: 5 # default for 1,500,000 rows
+    min_count: 5 # default for 1,500,000 records
   train:
     epochs: 1
-    batch_size: 2048 # default for 1,500,000 rows
-    lanes: 4 # default for 1,500,000 rows
+    batch_size: 2048 # default for 1,500,000 records
+    lanes: 4 # default for 1,500,000 records
     seed: 1
     monitor:
-      metric: log_loss # default for 1,500,000 rows
-      per_epoch: 3 # default for 1,500,000 rows
+      metric: log_loss # default for 1,500,000 records
+      per_epoch: 3 # default for 1,500,000 records
       min_epochs: 0 # default
     early_stopping:
       patience: 3 # default
     restore_best: false
     mode: sync # default
-    pipeline_depth: 1 # default for 1,500,000 rows
+    pipeline_depth: 1 # default for 1,500,000 records
     compute: f32 # default
     positive_weight: 1 # default
     optimizer:
       name: lamb # default
-      version: 2 # default for 1,500,000 rows
-      learning_rate: 0.09 # default for 1,500,000 rows
-      beta1: 0.9 # default for 1,500,000 rows
-      beta2: 0.999 # default for 1,500,000 rows
-      epsilon: 0.000001 # default for 1,500,000 rows
-      look_ahead: 2 # default for 1,500,000 rows
-      every_row: true # default for 1,500,000 rows
+      version: 2 # default for 1,500,000 records
+      learning_rate: 0.09 # default for 1,500,000 records
+      beta1: 0.9 # default for 1,500,000 records
+      beta2: 0.999 # default for 1,500,000 records
+      epsilon: 0.000001 # default for 1,500,000 records
+      look_ahead: 2 # default for 1,500,000 records
+      every_row: true # default for 1,500,000 records
       granularity: row # default
       convention: tfa # default
-      coupled: true # default for 1,500,000 rows
-      trust_floor: 1 # default for 1,500,000 rows
-      trust_max: 0.1 # default for 1,500,000 rows
-      schedule: linear # default for 1,500,000 rows
-      decay_steps: 734 # default for 1,500,000 rows
+      coupled: true # default for 1,500,000 records
+      trust_floor: 1 # default for 1,500,000 records
+      trust_max: 0.1 # default for 1,500,000 records
+      schedule: linear # default for 1,500,000 records
+      decay_steps: 734 # default for 1,500,000 records
     dense_optimizer:
       name: lamb # default
-      version: 2 # default for 1,500,000 rows
-      learning_rate: 0.036 # default for 1,500,000 rows
+      version: 2 # default for 1,500,000 records
+      learning_rate: 0.036 # default for 1,500,000 records
       beta1: 0.9 # default
-      beta2: 0.999 # default for 1,500,000 rows
-      epsilon: 0.000001 # default for 1,500,000 rows
-      look_ahead: 2 # default for 1,500,000 rows
+      beta2: 0.999 # default for 1,500,000 records
+      epsilon: 0.000001 # default for 1,500,000 records
+      look_ahead: 2 # default for 1,500,000 records
       granularity: row # default
       convention: tfa # default
-      trust_floor: 1 # default for 1,500,000 rows
-      trust_max: 0.1 # default for 1,500,000 rows
-      schedule: linear # default for 1,500,000 rows
-      decay_steps: 734 # default for 1,500,000 rows
-    linear_weight_decay: 0.0000067 # default for 1,500,000 rows
+      trust_floor: 1 # default for 1,500,000 records
+      trust_max: 0.1 # default for 1,500,000 records
+      schedule: linear # default for 1,500,000 records
+      decay_steps: 734 # default for 1,500,000 records
+    linear_weight_decay: 0.0000067 # default for 1,500,000 records
     scale_rule: none # default
     clip_norm: 0 # default
     noise_scale: 0 # default
     embedding_init: # default
       kind: normal
       scale: 0.01
-    frequent_share: 0.1 # default for 1,500,000 rows
+    frequent_share: 0.1 # default for 1,500,000 records
   cluster:
     workers: 2 # default
     ps: 3 # default
     replicas: 3 # default
-    shards: 4 # default for 1,500,000 rows
+    shards: 4 # default for 1,500,000 records
   checkpoint: # default
     every_steps: 0
     every_minutes: 0
     keep: 3
   calibration:
-    method: platt # default for 1,500,000 rows
+    method: platt # default for 1,500,000 records
 # the network as blocks; --network prints only this, to be pasted over spec.model and edited:
 #   model:
 #     name: custom
@@ -217,7 +217,7 @@ spec:
 #       With less momentum, a row responds sooner. In a warm start, its momentum moves only when its value occurs, which may be days later.
 #   train.frequent_share: 0.1
 #       The rows that most records read would all correct the same error, and overshoot together.
-# steps: 733 per epoch, 733 in all; 1,500,000 rows in batches of 2,048, each in 4 lanes
+# steps: 733 per epoch, 733 in all; 1,500,000 records in batches of 2,048, each in 4 lanes
 # parameters: 48,385 of the network, and 9 per row of the 39 tables
 # memory of one server, predicted: 68 MiB for at most 526,682 rows of 136 bytes, 1 MiB for the network, 160 MiB for the process; give it 230 MiB
 # a value that min_count keeps waiting takes 29 bytes instead of a row: 28 MiB on one server for every 1,000,000
@@ -232,4 +232,4 @@ spec:
 # time of all steps with so many, estimated: 12s
 # time of the job on its own cluster, estimated: 12s (first pass 2s, steps 11s, validations and tests 1s, checkpoints 1s)
 # disk, predicted: 2,907 MiB on each server, less than 1 MiB of temporary space for the coordinator, 44 MiB for an export
-# digest: fcfad87fb278271c192e8b3891defd9a5e61b4a1968c944c57db39ae602a336b until the rows are counted, then that of the job with all values
+# digest: fcfad87fb278271c192e8b3891defd9a5e61b4a1968c944c57db39ae602a336b until the records are counted, then that of the job with all values
