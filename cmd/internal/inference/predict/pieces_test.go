@@ -3,6 +3,7 @@ package predict
 import (
 	"bufio"
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -65,9 +66,11 @@ data: {format: csv, train: [train.csv], fields: [{name: user}, {name: page}, {na
 }
 
 // written returns the output and the summary of fathom predict on so many cores.
-func written(t *testing.T, models *artifact.Models, d job.Data, format string, cores int) (output, summary string) {
+func written(t *testing.T, models *artifact.Models, d job.Data, o Options, cores int) (output, summary string) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(cores))
-	p, err := New(t.Context(), models, d, "test", Options{Format: format, Keep: []string{"id"}, Log: slog.New(slog.DiscardHandler)})
+	o.Keep = []string{"id"}
+	o.Log = slog.New(slog.DiscardHandler)
+	p, err := New(t.Context(), models, d, "test", o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,8 +85,8 @@ func written(t *testing.T, models *artifact.Models, d job.Data, format string, c
 func TestPredictionsDoNotDependOnTheCores(t *testing.T) {
 	models, d, all := manyRecords(t)
 	for _, format := range []string{"csv", "json", "arrow"} {
-		output, summary := written(t, models, d, format, 1)
-		if more, other := written(t, models, d, format, 16); more != output || other != summary {
+		output, summary := written(t, models, d, Options{Format: format}, 1)
+		if more, other := written(t, models, d, Options{Format: format}, 16); more != output || other != summary {
 			t.Errorf("%s: 16 cores give another output than one, or the summary\n%s\ninstead of\n%s", format, other, summary)
 		}
 	}
@@ -95,7 +98,7 @@ func TestPredictionsDoNotDependOnTheCores(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	output, summary := written(t, models, d, "csv", 16)
+	output, summary := written(t, models, d, Options{Format: "csv"}, 16)
 	lines := strings.Split(output, "\n")[1:]
 	for i, score := range scores {
 		if want := fmt.Sprintf("r%d,%v,%v", i, score, all.Labels[i]); strings.TrimPrefix(lines[i], "=") != want {
@@ -104,5 +107,29 @@ func TestPredictionsDoNotDependOnTheCores(t *testing.T) {
 	}
 	if want := `33 of the values as formulas, such as "=r999"`; !strings.Contains(summary, want) {
 		t.Errorf("the summary lacks %q:\n%s", want, summary)
+	}
+}
+
+func TestPartsAreWholeDocumentsWithEachRecordOnce(t *testing.T) {
+	models, d, all := manyRecords(t)
+	const parts = 3
+	next := 0
+	for part := range parts {
+		output, _ := written(t, models, d, Options{Format: "json", Part: job.Share{Number: part, Of: parts}}, 2)
+		var document struct {
+			Predictions []struct{ Keep struct{ ID string } }
+		}
+		if err := json.Unmarshal([]byte(output), &document); err != nil {
+			t.Fatalf("part %d begins with %.80q: %v", part, output, err)
+		}
+		for _, r := range document.Predictions {
+			if want := fmt.Sprint("r", next); strings.TrimPrefix(r.Keep.ID, "=") != want {
+				t.Fatalf("part %d has the record %q, want %q", part, r.Keep.ID, want)
+			}
+			next++
+		}
+	}
+	if next != all.N {
+		t.Errorf("the parts have %d of %d records", next, all.N)
 	}
 }

@@ -106,6 +106,27 @@ func TestNobodyIsRefusedWhoCanBeAnsweredInTime(t *testing.T) {
 	}
 }
 
+// Any server has a client that gives up now and then. Only several within a short time prove overload.
+func TestRareQuitsDoNotAddUpToOverload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const bursts = 3 * quitsMin
+		l := &load{queue: queue{places: 1}}
+		for range bursts {
+			var all sync.WaitGroup
+			for range 100 {
+				all.Go(func() { l.ask(time.Minute) })
+			}
+			synctest.Wait()
+			l.ask(work / 2) // it gives up behind the burst
+			all.Wait()
+			time.Sleep(time.Minute)
+		}
+		if l.unanswered != bursts || len(l.refusal) > 0 {
+			t.Errorf("%d clients give up and %d are refused, want %d and none", l.unanswered, len(l.refusal), bursts)
+		}
+	})
+}
+
 func TestTheQueueIsBounded(t *testing.T) {
 	for places, most := range map[int]int{1: 1024, 2: 2048, 64: 4096} {
 		synctest.Test(t, func(t *testing.T) {
