@@ -61,6 +61,35 @@ func TestEventLogHasOneArtifactOverClustersAndKills(t *testing.T) {
 	}
 }
 
+// A request with a single user's id computes that history once. It must not reach the records that have no id, or their own history.
+func TestAUsersHistoryStaysWithTheirRecords(t *testing.T) {
+	t.Parallel()
+	args, _ := eventJob(t)
+	r := start(t, nil, append(args, "--set=spec.train.epochs=1")...)
+	r.Result(limit)
+	m, err := scoring.Open(t.Context(), r.Workdir, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer m.Close()
+	scores := func(records ...scoring.Record) []float32 {
+		all, err := m.Predict(t.Context(), records)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return slices.Concat(all...)
+	}
+	known := scoring.Record{"user_id": "u1", "item_id": "i7"}
+	guest := scoring.Record{"user_id": nil, "item_id": "i7"}
+	described := scoring.Record{"hist_item": []string{"i5", "i6"}, "hist_action": []string{"e0", "e0"}, "item_id": "i7"}
+	for _, other := range []scoring.Record{guest, described} {
+		want := slices.Concat(scores(known), scores(other), scores(known))
+		if got := scores(known, other, known); !slices.Equal(got, want) || want[0] == want[1] {
+			t.Errorf("%v between two records of u1 gives %v, and one by one %v", other, got, want)
+		}
+	}
+}
+
 func TestAnItemWithOneEventGetsNoRow(t *testing.T) {
 	t.Parallel()
 	args, dir := eventJob(t)

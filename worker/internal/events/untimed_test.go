@@ -42,3 +42,29 @@ func TestALogNeedsNoTime(t *testing.T) {
 		t.Errorf("an update without a time: %v", err)
 	}
 }
+
+// The first model decides whether the column is a time. Here only the update has enough users to make it look like line numbers.
+func TestAnUpdateKeepsTheTimeOfItsModel(t *testing.T) {
+	var lines, want []string
+	for user := range 12 {
+		for i, item := range []string{"a", "b", "c"} {
+			lines = append(lines, fmt.Sprintf("u%d,%s,%d,view", user, item, 3*user+i))
+		}
+		if user >= 9 {
+			want = append(want, "a [] []", "b [a] [view]", "c [a,b] [view,view]")
+		}
+	}
+	if _, whole := records(t, nil, nil, lines); !strings.Contains(fmt.Sprint(whole.Notices), "sorted by user") {
+		t.Fatalf("a first model of all lines has the notices %q", whole.Notices)
+	}
+	_, earlier := records(t, nil, nil, lines[:3*9])
+	got, f := records(t, earlier, nil, lines[3*9:])
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(got, want) || len(f.Notices) > 0 {
+		t.Errorf("the notices are %q, and the records %q", f.Notices, got)
+	}
+	if !must(f.counts(t.Context(), CountsFile)).Span.Timed() {
+		t.Error("the updated model has no time")
+	}
+}
