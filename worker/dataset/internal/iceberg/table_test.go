@@ -72,22 +72,25 @@ func TestWhichDeletesApplyToADataFile(t *testing.T) {
 
 // A manifest that is cut off between two blocks is a sound Avro file with fewer entries than its list says.
 func TestAManifestThatLacksFilesIsRefused(t *testing.T) {
-	var manifest, list bytes.Buffer
+	var manifest bytes.Buffer
 	schema := lib.NewSchema(0, lib.NestedField{ID: 1, Name: "a", Type: lib.PrimitiveTypes.Int64})
 	entries := []lib.ManifestEntry{entryOf(fileOf(t, lib.EntryContentData, "data"), 1)}
 	if _, err := lib.WriteManifest("manifest", &manifest, 2, lib.NewPartitionSpec(), schema, 1, entries); err != nil {
 		t.Fatal(err)
 	}
-	listed := lib.NewManifestFile(2, "manifest", int64(manifest.Len()), 0, 1).SequenceNum(1, 1).AddedFiles(2).Build()
-	if err := lib.WriteManifestList(2, &list, 1, nil, new(int64(1)), 0, []lib.ManifestFile{listed}); err != nil {
-		t.Fatal(err)
-	}
-	files := map[string][]byte{"manifest": manifest.Bytes(), "list": list.Bytes()}
-	_, err := readEntries("list", func(uri string, _ int64, use func(io.ReaderAt, int64) error) error {
-		return use(bytes.NewReader(files[uri]), int64(len(files[uri])))
-	})
-	if err == nil || !strings.Contains(err.Error(), "has 1 of its 2 files") {
-		t.Errorf("got the error %v", err)
+	for added := range int32(3) { // the others are those of earlier snapshots, as in a merged manifest
+		var list bytes.Buffer
+		listed := lib.NewManifestFile(2, "manifest", int64(manifest.Len()), 0, 1).SequenceNum(1, 1).AddedFiles(added).ExistingFiles(2 - added).Build()
+		if err := lib.WriteManifestList(2, &list, 1, nil, new(int64(1)), 0, []lib.ManifestFile{listed}); err != nil {
+			t.Fatal(err)
+		}
+		files := map[string][]byte{"manifest": manifest.Bytes(), "list": list.Bytes()}
+		_, err := readEntries("list", func(uri string, _ int64, use func(io.ReaderAt, int64) error) error {
+			return use(bytes.NewReader(files[uri]), int64(len(files[uri])))
+		})
+		if err == nil || !strings.Contains(err.Error(), "has 1 of its 2 files") {
+			t.Errorf("with %d added files, got the error %v", added, err)
+		}
 	}
 }
 

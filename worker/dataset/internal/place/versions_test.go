@@ -119,6 +119,21 @@ func TestAJobKeepsItsVersionOfADeltaTableUntilThatIsVacuumed(t *testing.T) {
 	}
 }
 
+// A job may train on an old version of a table, and test on a newer one.
+func TestAJobKeepsSeveralVersionsOfOneTableApart(t *testing.T) {
+	root := t.TempDir()
+	commit(t, root, "0.json", "a.parquet")
+	commit(t, root, "1.json", "-a.parquet", "b.parquet")
+	commit(t, root, "2.json", "-b.parquet", "c.parquet")
+	job := begin(t, root, "t?version=0", "t?version=1", "t")
+	commit(t, root, "3.json", "-c.parquet", "d.parquet")
+	for name, want := range map[string]string{"t?version=0": "a.parquet", "t?version=1": "b.parquet", "t": "c.parquet"} {
+		if got := look(job, t, root, name); got != want {
+			t.Errorf("%s has %q, want %q", name, got, want)
+		}
+	}
+}
+
 func TestAJobOutlivesItsVersionIfTheTableStillHasItsFiles(t *testing.T) {
 	root := t.TempDir()
 	commit(t, root, "0.json", "day=1/a.parquet", "day=2/b.parquet")

@@ -42,6 +42,14 @@ func TestMapsAsProgramsPrintThem(t *testing.T) {
 	}
 }
 
+func TestASparseMapNeedsOnePositionForEachNumber(t *testing.T) {
+	for _, text := range []string{"(262144,[7],[0.5,2.0])", "(262144,[],[0.5])", "SparseVector(262144, [7], [0.5, 2.0])", "(262144,[7],[])"} {
+		if got, ok := entries(text); ok {
+			t.Errorf("%s is read as %v", text, got)
+		}
+	}
+}
+
 func TestVectorsAsProgramsPrintThem(t *testing.T) {
 	for _, text := range []string{
 		"[0.5, 0, -2]", "[ 0.5 0\r\n -2]", "{0.5,0,-2}", "(0.5, 0, -2)", "0.5|0|-2", "c(0.5, 0, -2)", "(3,[0,2],[0.5,-2])", "DenseVector([0.5, 0, -2])",
