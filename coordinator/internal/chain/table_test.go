@@ -38,6 +38,24 @@ func TestADayThatIsJustTooLateStaysWhole(t *testing.T) {
 	}
 }
 
+func TestOnlyALaterDayFinishesAShortOne(t *testing.T) {
+	midnight := days(4, 4)[0].Oldest
+	var hours []File
+	for hour := range int64(2) {
+		span := job.Span{Oldest: midnight + 3600*hour, Newest: midnight + 3600*hour + 3599}
+		hours = append(hours, File{Name: fmt.Sprint("d=4/", hour), Span: span, HeldBack: "it has few records", Plausible: true, Short: true})
+	}
+	c := append(learnedDays(1, 3), Link{Number: 2, State: Aside, Job: "m", Table: true, Files: hours})
+	p := c.decide(slices.Concat(days(1, 3), hours), 0)
+	if got := p.Decisions[0].Standing; got != Unfinished || len(p.With(Hold)) > 0 {
+		t.Errorf("after its second hour the day is %s, and %d files ask for a person", got, len(p.With(Hold)))
+	}
+	p = c.decide(slices.Concat(days(1, 3), hours, days(5, 5)), 0)
+	if got := p.Decisions[0].Standing; got != Unusual {
+		t.Errorf("after the next day it is %s", got)
+	}
+}
+
 // The days of a lasting change are learned as one, so its first day must not be too late for an update by then.
 func TestALastingChangeBeginsWithinTheLateness(t *testing.T) {
 	if (job.LastingPeriods-1)*daySeconds > lateSeconds || lastingMax < job.LastingPeriods {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -76,5 +77,21 @@ func TestTimesBeyondTheLastEdgeAreNoDuplicates(t *testing.T) {
 	defer data.Close()
 	if m.Records != 1000 || m.LabelRate != 0.25 || m.Duplicates != 0 {
 		t.Errorf("the statistics are %+v", m.FileStats)
+	}
+}
+
+// The values of a file come field after field, and so in no order.
+func TestAllValuesOfTheRecentFilesAreKnown(t *testing.T) {
+	const files, each = window + 2, 5
+	var recent recentValues
+	for file := range shard.Key(files) {
+		first := each * file
+		recent.add([]shard.Key{first + 3, first + 4, first, first + 2, first + 1})
+	}
+	for k := range shard.Key(each * (files + 1)) {
+		file := k / each
+		if want := file >= files-window && file < files; recent.has(k) != want {
+			t.Errorf("the value %d of file %d is known: %t, want %t", k, file, !want, want)
+		}
 	}
 }
