@@ -1,0 +1,89 @@
+package coordinator
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+)
+
+func hasStartedOver(s *proto.JobStatus) bool {
+	return slices.ContainsFunc(s.GetNotices(), func(n *proto.Notice) bool { return strings.HasPrefix(n.GetText(), restartNotice) })
+}
+
+// A server that is away may bring the majority back, so it gets the minute of replace-after. Empty disks bring nothing back.
+func TestOnlyAMajorityThatMayReturnIsWaitedFor(t *testing.T) {
+	for emptied, want := range map[int]time.Duration{1: time.Minute, 2: 15 * time.Second} {
+		inBubble(t, func(t *testing.T, c *cluster) {
+			c.coordinator("c0")
+			var leaderless, wiped atomic.Bool
+			var servers []*simNode
+			for i := range 3 {
+				var first string // the job's groups at first
+				servers = append(servers, c.server(fmt.Sprint("ps-", i), func(g *proto.GroupReport) {
+					first = cmp.Or(first, g.GetJob())
+					if !leaderless.Load() || g.GetJob() != first {
+						return
+					}
+					g.Leader = false
+					g.LeaderNode = ""
+					if i < emptied && wiped.Load() {
+						g.Error = "its log is gone"
+						g.Lost = true
+						g.HasData = false
+					}
+				}, "c0"))
+			}
+			c.worker("worker-0", simWorker{digest: "d", stopAt: 4}, "c0")
+			ctl := c.control("c0")
+			name := submit(t, ctl, spec(t, "majority", nil))
+			await(t, ctl, name, func(s *proto.JobStatus) bool { return s.GetStep() == 3 })
+			leaderless.Store(true)
+			if emptied == 1 {
+				servers[1].stop()
+			}
+			time.Sleep(5 * time.Second) // or a leader that is still reported would replace the empty replicas
+			wiped.Store(true)
+			began := time.Now()
+			await(t, ctl, name, hasStartedOver)
+			if waited := time.Since(began); waited < want || waited > want+15*time.Second {
+				t.Errorf("with %d empty disks, the job starts over after %v, want about %v", emptied, waited, want)
+			}
+		})
+	}
+}
+
+// An older checkpoint costs the steps between the two, which is right only if the newer one is gone for good.
+func TestAnOutageIsNoReasonToStartOverFromAnOlderCheckpoint(t *testing.T) {
+	submitted := spec(t, "older", into(t.TempDir(), func(j *job.Job) { j.Spec.Checkpoint.EverySteps = 7 }))
+	var status *proto.JobStatus
+	inBubble(t, func(t *testing.T, c *cluster) {
+		c.coordinator("c0")
+		c.servers("c0")
+		c.worker("worker-0", simWorker{digest: "d", stepMs: 500, stopAt: 10}, "c0")
+		ctl := c.control("c0")
+		status = await(t, ctl, submit(t, ctl, submitted), func(s *proto.JobStatus) bool { return len(s.GetCheckpoints()) > 0 })
+	})
+	older := status.GetCheckpoints()[0].GetLocation()
+	t.Setenv("AWS_ACCESS_KEY_ID", "test")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	// Unlike 503, the status 507 is an outage that the client does not try again after pauses.
+	for code, fallsBack := range map[int]bool{http.StatusNotFound: true, http.StatusInsufficientStorage: false} {
+		store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) }))
+		t.Cleanup(store.Close)
+		newer := "s3://models/run/newer?region=us-east-1&use_path_style=true&endpoint=" + store.URL
+		from, err := firstUsable(t.Context(), submitted, &position{status: status}, []string{newer, older})
+		if got := from != nil && from.origin.Location == older; got != fallsBack || (err == nil) != fallsBack {
+			t.Errorf("after the status %d, the job takes the older checkpoint: %t (error: %v)", code, got, err)
+		}
+	}
+}
