@@ -70,3 +70,17 @@ func TestCoordinatorsReadTheJobThatWasLaunched(t *testing.T) {
 		}
 	}
 }
+
+// A script may add the place to the printed objects, so manifest only warns of what launch refuses.
+func TestAManifestWithoutAPlaceForCheckpointsIsPrintedWithAWarning(t *testing.T) {
+	t.Parallel()
+	args := []string{"manifest", "../../deploy/jobs/quickstart.yaml", "--image", "fathom:v1", "--set", "spec.cluster={workers: 2, ps: 3}", "--set", "spec.checkpoint.at_end=true"}
+	code, out, errs := command(t, nil, args...)
+	if code != 0 || !strings.Contains(out, "kind: StatefulSet") || !strings.Contains(errs, "will not start") {
+		t.Errorf("without a place: exit code %d, %d bytes, and the messages %q", code, len(out), errs)
+	}
+	code, _, errs = command(t, nil, append(args, "--publish", "s3://models")...)
+	if code != 0 || strings.Contains(errs, "will not start") {
+		t.Errorf("with a place: exit code %d, and the messages %q", code, errs)
+	}
+}

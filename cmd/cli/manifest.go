@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -92,7 +93,10 @@ new name, and the coordinators delete the old one.`,
 				return a.printSecrets(j.Metadata.Name, namespace, j.Secrets(namespace))
 			}
 			r, err := j.Render(namespace)
-			if err != nil {
+			if errors.Is(err, launcher.ErrNoCheckpointPlace) {
+				// The printed objects may still be edited, as by Kustomize.
+				fmt.Fprintf(a.err, "warning: the job will not start as it is printed, because %v\n", err)
+			} else if err != nil {
 				return err
 			}
 			objects := r.Objects

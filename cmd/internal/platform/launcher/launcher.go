@@ -150,12 +150,15 @@ func (j *Job) render(p planner, launched *job.Job, hasVolumes bool) (r launch.Re
 	return r, canStart(launched, r.Options)
 }
 
+// ErrNoCheckpointPlace is wrapped by the error for a job that its coordinators would refuse. Render returns the objects all the same.
+var ErrNoCheckpointPlace = errors.New("needs a place for checkpoints")
+
 // canStart refuses a job that its coordinators would refuse for want of a place for checkpoints.
 func canStart(j *job.Job, o manifest.Options) error {
 	patched := strings.Contains(fmt.Sprint(o.Patches), "--checkpoint-dir")
 	hasPlace := o.OnePod || o.Standing || o.Follow != nil || o.Publish.Models != "" || patched
 	if setting, otherwise := j.LacksCheckpointDir(); setting != "" && !hasPlace {
-		return fault.Input(fmt.Errorf("%s needs a place for checkpoints: add --publish URL, or set spec.checkpoint.dir to the URL of a bucket%s", setting, otherwise))
+		return fault.Input(fmt.Errorf("%s %w: add --publish URL, or set spec.checkpoint.dir to the URL of a bucket%s", setting, ErrNoCheckpointPlace, otherwise))
 	}
 	return nil
 }
