@@ -115,7 +115,7 @@ var layers = map[string][]string{
 	"worker/dataset/internal/columnstest": {}, // columns of all types, for their tests
 	// place finds and opens files of data, wherever they lie.
 	"worker/dataset/internal/place":   {"worker/internal/parallel", "ps/bucket", "worker/dataset/internal/delta", "worker/dataset/internal/iceberg"},
-	"worker/dataset/internal/iceberg": {"worker/internal/parallel", "ps/bucket", "worker/dataset/internal/delta", "worker/dataset/internal/parquet"},
+	"worker/dataset/internal/iceberg": {"worker/internal/parallel", "ps/bucket", "worker/dataset/internal/decimal", "worker/dataset/internal/delta", "worker/dataset/internal/parquet"},
 	"worker/dataset/internal/delta":   {"worker/dataset/internal/parquet"},
 	// The comment of package dataset says what each of its parts owns.
 	"worker/dataset/internal/tokens":    {"compute/kernel"},

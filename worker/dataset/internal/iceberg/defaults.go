@@ -8,6 +8,8 @@ import (
 	"strconv"
 
 	lib "github.com/apache/iceberg-go"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
 // writtenType is a type of a schema, as far as it leads to fields. A primitive type is a string, and has none of this.
@@ -91,7 +93,7 @@ func defaultText(typ lib.Type, written json.RawMessage) (string, error) {
 		raw, err := hex.DecodeString(text)
 		return string(raw), err
 	case lib.Float32Type, lib.Float64Type:
-		x, err := strconv.ParseFloat(text, 64)
+		x, err := decimal.Declared(text, 64)
 		return strconv.FormatFloat(x, 'f', -1, 64), err
 	}
 	return text, nil
