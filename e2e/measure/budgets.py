@@ -8,9 +8,9 @@ import pandas as pd
 from programs import Result
 from shell import Shell
 from sklearn.metrics import log_loss, roc_auc_score
-from suite import ALL, GROUPS, SPLITS, read
+from suite import ALL, SPLITS, read
 
-SETS = ["amazon", "movielens", "frappe", "anime", *(one.name for one in GROUPS["time"])]
+SETS = ["amazon", "movielens", "frappe", "anime", "kuairand", "ads", "movielens-time", "ratings"]
 SERVED_RECORDS, REQUEST_RECORDS, ROUNDS = 20_000, 100, 10
 
 

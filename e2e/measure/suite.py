@@ -106,6 +106,48 @@ def movielens_days(places: Places) -> Splits:
     return {"train": pd.concat(earlier), "test": last}
 
 
+def _in_order(table: pd.DataFrame, place: pd.Series) -> Splits:
+    """`place` runs from 0 for the oldest record to 1 for the newest. The shares are those of the tables that are split at random."""
+    return {"train": table[place <= 0.7], "valid": table[(place > 0.7) & (place <= 0.8)], "test": table[place > 0.8]}
+
+
+def _by_time(table: pd.DataFrame, clock: str) -> Splits:
+    table = table.sort_values(clock, kind="stable")
+    return _in_order(table, table[clock].rank(pct=True))
+
+
+def talkingdata(places: Places) -> Splits:
+    """Clicks on ads, of which a few led to the download of an app."""
+    clicks = read(places.find("talkingdata/train_sample.csv"))
+    return _by_time(clicks.assign(click_time=pd.to_datetime(clicks["click_time"])), "click_time")
+
+
+def bitcoin(places: Places) -> Splits:
+    """Traders rate each other from -10 to 10. A rating above 0 is a positive."""
+    rated = pd.read_csv(places.find("soc-sign-bitcoinotc.csv"), names=["source", "target", "rating", "time"])
+    return _by_time(rated.assign(label=(rated["rating"] > 0).astype(int)).drop(columns="rating"), "time")
+
+
+def yelp(places: Places) -> Splits:
+    """Ratings of businesses, without times. A rating of 4 or 5 is a positive."""
+
+    def relation(name: str, *columns: str) -> pd.DataFrame:
+        return pd.read_csv(places.find(f"Yelp/{name}.dat"), sep="\t", names=columns, dtype=str)
+
+    rated = relation("user_business", "user", "business", "rating")
+    for name in "city", "category":
+        values = relation(f"business_{name}", "business", name, "weight").groupby("business")[name].agg("|".join)
+        rated[name] = rated["business"].map(values)
+    return _shuffled(rated.assign(label=(rated["rating"].astype(int) >= 4).astype(int)).drop(columns="rating"), 0.1, 0.2)
+
+
+def assistments(places: Places) -> Splits:
+    """Students' answers to exercises. They have no times, so each student's are split in the order in which they were given."""
+    parts = [pd.read_csv(places.find(f"assistments09/preprocessed_data_{part}.csv"), sep="\t") for part in ("train", "test")]
+    answers = pd.concat(parts, ignore_index=True)
+    return _in_order(answers, answers.groupby("user_id")["timestamp"].rank(method="first", pct=True))
+
+
 def criteo_shaped(places: Places) -> Splits:
     with tempfile.TemporaryDirectory() as folder:
         sizes = ["--train-rows=1500000", "--valid-rows=100000", "--test-rows=100000", "--vocabulary=10000000"]
@@ -234,6 +276,15 @@ TUNING = [
     DataSet("criteo-shaped", criteo_shaped, ids="c.*", one_pass=True),
 ]
 
+# Real logs with ids, for which fathom is made. Their splits were fixed before any score was known.
+HELD_OUT_LOGS = [
+    DataSet("bitcoin", bitcoin, ids="source|target", clock="time", newcomers="target"),
+    DataSet("talkingdata", talkingdata, "is_attributed", ids="ip|app|device|os|channel", drop="attributed_time"),
+    DataSet("lastfm", files("lastfm/rank-{}.parquet"), ids=".*", suffix="parquet"),
+    DataSet("yelp", yelp, ids=".*"),
+    DataSet("assistments", assistments, "correct", ids=".*", drop="timestamp"),
+]
+
 # These only report. Look at them when a change is finished, and never to choose between changes.
 HELD_OUT = [
     DataSet("wine", bundled("wine"), "target", CLASSES),
@@ -244,7 +295,7 @@ HELD_OUT = [
     DataSet("shoppers", one_file("online_shoppers_intention.csv"), "Revenue", ids="Oper.*|Browser|Region|Traffic.*"),
     DataSet("job-change", one_file("aug_train.csv"), "target", positive="1.0", drop="enrollee_id"),
     DataSet("credit", one_file("UCI_Credit_Card.csv"), "default_payment_next_month", ids="SEX|EDUCATION|MARRIAGE", drop="ID"),
-    DataSet("lastfm", files("lastfm/rank-{}.parquet"), ids=".*", suffix="parquet"),
+    *HELD_OUT_LOGS,
     DataSet("clicks", drawn(generated.clicks, 10_000_000, 100_000, 200_000), ids=".*", suffix="parquet"),
 ]
 
