@@ -17,11 +17,16 @@ import pandas as pd
 import sklearn
 from sklearn.feature_extraction.text import TfidfVectorizer
 from sklearn.linear_model import LogisticRegression
+from sklearn.model_selection import KFold
 from sklearn.pipeline import make_pipeline
+from sklearn.preprocessing import TargetEncoder
 from suite import BINARY, CLASSES, POWER, REGRESSION, DataSet, Places, read
 
 Result = dict[str, Any]
 TREES, PATIENCE = 1000, 50
+# The target encoding pulls each mean towards the overall one with the weight of so many records. scikit-learn's own choice would not
+# pull a category whose few labels are all equal.
+SMOOTHING, FOLDS = 20, 5
 
 
 @dataclass
@@ -98,25 +103,52 @@ def _typed(t: Trial) -> tuple[dict[str, pd.DataFrame], dict[str, np.ndarray]]:
     return {split: x.loc[split] for split in parts}, {split: t.data.labels(part) for split, part in parts.items()}
 
 
-def _trees(t: Trial, model: Any, again: Callable[[Any], Any], x: dict[str, pd.DataFrame], y: dict[str, np.ndarray]) -> Result:
-    """Let the validation split choose the number of trees. `again` returns a model with so many, which is fitted on both splits."""
-    began = time.process_time()
-    model = again(model.fit(x["train"], y["train"], eval_set=[(x["valid"], y["valid"])]))
-    model.fit(pd.concat([x["train"], x["valid"]]), np.concatenate([y["train"], y["valid"]]))
+def _scored(t: Trial, model: Any, test: pd.DataFrame, began: float) -> Result:
+    """Score fitted trees on the test split. Their training began at the CPU time `began`."""
     seconds = time.process_time() - began
-    p = model.predict(x["test"]) if t.data.task == REGRESSION else model.predict_proba(x["test"])
+    p = model.predict(test) if t.data.task == REGRESSION else model.predict_proba(test)
     return t.data.score_apart(t.files, p[:, 1] if t.data.task == BINARY else p) | {"cpu_seconds": seconds}
 
 
-def lightgbm(t: Trial) -> Result:
+def _encoded(t: Trial, train: pd.DataFrame, y: np.ndarray, other: pd.DataFrame) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Return both tables with each category replaced by its mean label and its count in `train`.
+
+    No record of `train` sees itself: its means are those of the other folds, and its counts are those of the other records.
+    """
+    ids = list(train.select_dtypes("category"))
+    target = {BINARY: "binary", CLASSES: "multiclass", REGRESSION: "continuous"}[t.data.task]
+    encoder = TargetEncoder(target_type=target, smooth=SMOOTHING, cv=KFold(FOLDS, shuffle=True, random_state=t.seed))
+    counts = {name: train[name].value_counts(sort=False).to_numpy() for name in ids}
+
+    def joined(part: pd.DataFrame, means: np.ndarray, own: int) -> pd.DataFrame:
+        counted = [counts[name][part[name].cat.codes] - own for name in ids]
+        return pd.DataFrame(np.column_stack([part.drop(columns=ids), means, *counted]))
+
+    return joined(train, encoder.fit_transform(train[ids], y), 1), joined(other, encoder.transform(other[ids]), 0)
+
+
+def lightgbm(t: Trial, may_encode: bool = True) -> Result:
+    """Let the validation split choose the number of trees, and between raw and encoded categories. Then fit on both splits."""
     import lightgbm as peer  # only who measures a peer needs it
 
+    x, y = _typed(t)
     kind = peer.LGBMRegressor if t.data.task == REGRESSION else peer.LGBMClassifier
     make = partial(kind, n_jobs=1, verbose=-1, random_state=t.seed)
     if t.data.amount:
         make = partial(make, objective="tweedie", tweedie_variance_power=POWER)
-    model = make(n_estimators=TREES, early_stopping_rounds=PATIENCE)
-    return _trees(t, model, lambda first: make(n_estimators=first.best_iteration_), *_typed(t)) | {"version": peer.__version__}
+
+    def tried(encode: bool) -> tuple[float, bool, int]:
+        train, valid = _encoded(t, x["train"], y["train"], x["valid"]) if encode else (x["train"], x["valid"])
+        model = make(n_estimators=TREES, early_stopping_rounds=PATIENCE).fit(train, y["train"], eval_set=[(valid, y["valid"])])
+        (loss,) = model.best_score_["valid_0"].values()
+        return loss, encode, model.best_iteration_
+
+    began = time.process_time()
+    has_categories = not x["train"].select_dtypes("category").empty
+    _, encode, trees = min(map(tried, (False, True) if may_encode and has_categories else (False,)))
+    both, labels = pd.concat([x["train"], x["valid"]]), np.concatenate([y["train"], y["valid"]])
+    both, test = _encoded(t, both, labels, x["test"]) if encode else (both, x["test"])
+    return _scored(t, make(n_estimators=trees).fit(both, labels), test, began) | {"encoded": encode, "version": peer.__version__}
 
 
 def catboost(t: Trial) -> Result:
@@ -128,14 +160,13 @@ def catboost(t: Trial) -> Result:
     make = partial(kind, cat_features=ids, thread_count=1, verbose=0, allow_writing_files=False, random_seed=t.seed)
     if t.data.amount:
         make = partial(make, loss_function=f"Tweedie:variance_power={POWER}")
-
-    def again(first: Any) -> Any:
-        """Keep the settings that CatBoost chooses by the number of trees, because it takes weaker ones for fewer."""
-        chosen = first.get_all_params()
-        kept = {name: chosen[name] for name in ("learning_rate", "max_ctr_complexity", "leaf_estimation_iterations") if name in chosen}
-        return make(iterations=first.tree_count_, **kept)
-
-    return _trees(t, make(early_stopping_rounds=PATIENCE), again, x, y) | {"version": peer.__version__}
+    began = time.process_time()
+    first = make(early_stopping_rounds=PATIENCE).fit(x["train"], y["train"], eval_set=[(x["valid"], y["valid"])])
+    # The refit keeps the settings that CatBoost chooses by the number of trees, because it takes weaker ones for fewer.
+    chosen = first.get_all_params()
+    kept = {name: chosen[name] for name in ("learning_rate", "max_ctr_complexity", "leaf_estimation_iterations") if name in chosen}
+    model = make(iterations=first.tree_count_, **kept).fit(pd.concat([x["train"], x["valid"]]), np.concatenate([y["train"], y["valid"]]))
+    return _scored(t, model, x["test"], began) | {"version": peer.__version__}
 
 
 def vowpalwabbit(t: Trial) -> Result:
@@ -191,4 +222,4 @@ def tfidf(t: Trial) -> Result:
     return t.data.score_apart(t.files, p) | {"cpu_seconds": time.process_time() - began, "version": sklearn.__version__}
 
 
-PROGRAMS = {program.__name__: program for program in (fathom, lightgbm, catboost, vowpalwabbit, tfidf, truth)}
+PROGRAMS: dict[str, Callable[[Trial], Result]] = {one.__name__: one for one in (fathom, lightgbm, catboost, vowpalwabbit, tfidf, truth)}

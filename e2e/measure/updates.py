@@ -124,7 +124,7 @@ class Month:
         pd.concat(self.days[:day]).drop(columns=generated.TRUTH, errors="ignore").to_csv(files["train"], index=False)
         users = next(column for column in self.days[0] if column.startswith("user"))
         data = DataSet(self.log.name, lambda _: {}, ids=self.log.ids, clock=self.log.clock, newcomers=users)
-        return auc, lightgbm(Trial(data, files, self.sh.places, self.seed, self.sh.work, []))["score"], seconds
+        return auc, lightgbm(Trial(data, files, self.sh.places, self.seed, self.sh.work, []), may_encode=False)["score"], seconds
 
 
 def measure(sh: Shell, log: Log) -> Result:
