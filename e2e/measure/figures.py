@@ -27,6 +27,7 @@ import replay
 import screen
 import shop
 import updates
+from beauty import beauty
 from budgets import autoint, budgets, shapes
 from programs import Result
 from shell import Shell
@@ -113,12 +114,14 @@ def onnxruntime(sh: Shell) -> Iterator[Result]:
 def processes(sh: Shell) -> Iterator[Result]:
     sh(headline.MILLION)
     sh("fathom init train.csv")
+    single = 0.0
     for replicas, flags in (1, ""), (3, " --ps 3"):
         command = headline.ONE_PASS + flags
         total = sh.cpu_seconds(f"{command} --workdir run{replicas}")
+        single = single or total
         spent = json.loads((sh.work / f"run{replicas}/result.json").read_text())["cpu_seconds"]
         shares = {f"{role}, %": round(100 * spent[role] / total) for role in spent}
-        yield {"replicas": replicas, "CPU s": total, **shares, "command": command}
+        yield {"replicas": replicas, "relative CPU time": total / single, **shares, "command": command}
 
 
 def serving(sh: Shell) -> Iterator[Result]:
@@ -155,7 +158,7 @@ def require_idle_cores() -> None:
 
 RACES = (headline.million, headline.tail, headline.five_million, headline.kuairand, headline.movielens)
 TIMED = (*RACES, processes, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
-UNTIMED = (budgets, sizes, published, batches, logs.logs, carts.carts, rankers.rankers, ranking.ranking, updates.updates)
+UNTIMED = (budgets, sizes, published, beauty, batches, logs.logs, carts.carts, rankers.rankers, ranking.ranking, updates.updates)
 INPUTS = (containers.containers, new_items.new_items)
 SEARCHES = (shapes, autoint)
 LONG = (life.life, replay.nights, long_tail.ten_million, long_tail.hundred_million)

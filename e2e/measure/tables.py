@@ -5,7 +5,7 @@ from collections.abc import Callable
 from statistics import mean
 
 from programs import Result
-from suite import GROUPS, HELD_OUT, TUNING, DataSet
+from suite import GROUPS, HELD_OUT, HELD_OUT_LOGS, TUNING, DataSet
 
 # A column has a program, a member of its results, what sums up the seeds, and a format.
 Columns = dict[str, tuple[str, str, Callable[[list[float]], float], str]]
@@ -31,6 +31,8 @@ APART: Columns = {"unknown ids": ("fathom", "unknown_share", mean, ".0%")} | {
     f"{name}, {ids}": (SCORES[name][0], ids, mean, ".4f") for ids in ("known", "unknown") for name in ("fathom", "LightGBM", "CatBoost")
 }
 PEER_COSTS: Columns = {f"CPU s of {name}": (SCORES[name][0], "cpu_seconds", mean, ".1f") for name in ("LightGBM", "CatBoost", "VW")}
+# A gain of AUC below this is within the range of the seeds on many sets.
+SMALL_GAIN = 0.002
 
 
 def _rows(sets: list[DataSet], columns: Columns, results: list[Result]) -> list[list[str]]:
@@ -63,7 +65,7 @@ def figure(stored: Result) -> str:
     described = [column for column in ("training", "command") if column in stored["rows"][0]]
     first, *numbers = (column for column in stored["rows"][0] if column not in (*described, "curve") and "reference" not in column)
     texts = [first, *described]
-    columns = texts + numbers
+    columns = texts + [column for column in numbers if any(row[column] != "" for row in stored["rows"])]
     table = _markdown([columns, *([cell(column, row[column]) for column in columns] for row in stored["rows"])], len(texts))
     runs = {None: "", 1: " Each row is a single run."}.get(stored.get("rounds"), " Each row is the median of {rounds} runs.")
     cores = "one core" if stored["cores"] == 1 else "{cores} cores"
@@ -79,12 +81,43 @@ def _leads(sets: list[DataSet], results: list[Result], peer: str) -> list[float]
 
 def _wins(results: list[Result]) -> str:
     rows = [["data sets on which fathom's defaults score better", "than LightGBM", "than CatBoost", "than VW"]]
-    for title, sets in ("set aside while the defaults were chosen", HELD_OUT), ("used to choose the defaults", TUNING):
+    for title, sets in {
+        "held-out real logs with ids": HELD_OUT_LOGS,
+        "other held-out sets": [one for one in HELD_OUT if one not in HELD_OUT_LOGS],
+        "used to choose the defaults": TUNING,
+    }.items():
         rows.append([title])
         for peer in "LightGBM", "CatBoost", "VW":
             leads = _leads(sets, results, peer)
             rows[-1].append(f"{sum(lead > 0 for lead in leads)} of {len(leads)}")
     return _markdown(rows, 1)
+
+
+def _listed(names: list[str]) -> str:
+    return " and ".join(filter(None, [", ".join(names[:-1]), *names[-1:]]))
+
+
+def _linear(results: list[Result]) -> str:
+    """Name the sets on which the default model gains little or nothing over the linear baseline, with the same training records."""
+    gains: dict[str, list[float]] = {}
+    for r in results:
+        if r.get("linear") is not None:
+            gains.setdefault(r["set"], []).append(r["before"] - r["linear"])
+    enough = [f"`{name}`" for name in gains if mean(gains[name]) < SMALL_GAIN]
+    claim = f"On {len(enough)} of the {len(gains)} sets with a binary label, *linear* is better than *before* or within {SMALL_GAIN} AUC"
+    return f"{claim}: {_listed(enough)}.\n"
+
+
+def _origins(results: list[Result]) -> str:
+    """Name the peers' versions, and the sets whose run of LightGBM could not choose the encoding."""
+    peers = []
+    for name in "LightGBM", "CatBoost", "VW":
+        versions = {r["version"] for r in results if r["program"] == SCORES[name][0]}
+        peers.append(f"{name} {' or '.join(sorted(versions))}")
+    raw = [f"`{r['set']}`" for r in results if r["program"] == "lightgbm" and "encoded" not in r]
+    exception = f" On {_listed(raw)}, LightGBM was measured only with raw categories." if raw else ""
+    runs = "[results.jsonl](../e2e/measure/results.jsonl) has each run's commit and processor"
+    return f"The peers are {_listed(peers)}, and {runs}.{exception}\n"
 
 
 def _races(figures: list[Result]) -> str:
@@ -110,6 +143,7 @@ def _headline(results: list[Result], figures: list[Result]) -> str:
     rows = {one["table"]: one["rows"] for one in figures}
     shrunk = sorted(row["full, KB"] / row["KB"] for row in rows["budgets"])
     leads = _leads(HELD_OUT, results, "CatBoost")
+    logs = len(_leads(HELD_OUT_LOGS, results, "CatBoost"))
     killed = rows["failures"][0]
     pause = killed["longest pause, s"]
     served = rows["serving"][1]
@@ -119,7 +153,7 @@ def _headline(results: list[Result], figures: list[Result]) -> str:
         ["measure", "condition", "result"],
         [
             "[Data sets with a better score than CatBoost](docs/benchmarks.md#model-quality)",
-            "Held out from all tuning, and mostly small tables",
+            f"Held out from all tuning: {logs} real logs with ids and {len(leads) - logs} small tables",
             f"{sum(lead > 0 for lead in leads)} of {len(leads)}",
         ],
         [
@@ -149,16 +183,13 @@ def _headline(results: list[Result], figures: list[Result]) -> str:
 
 def manual(page: str, results: list[Result], figures: list[Result]) -> str:
     """Replace what the page has between the marks of each table."""
-    versions: dict[str, set[str]] = {}
-    for r in results:
-        versions.setdefault(r["program"], set()).add(str(r.get("version", r["commit"])))
-    origins = ", ".join(f"{program} {' and '.join(sorted(versions[program]))}" for program in sorted(versions) if program != "truth")
     made = {
         "held out": _markdown(_rows(HELD_OUT, SCORES, results), 2),
         "tuning": _markdown(_rows(TUNING, SCORES, results), 2),
         "costs": _markdown([[row[0], *row[2:]] for row in _rows(HELD_OUT + TUNING, COSTS | PEER_COSTS, results)], 1),
         "time": _markdown([[row[0], *row[2:]] for row in _rows(GROUPS["time"], APART, results)], 1),
-        "origins": f"The versions and commits are these: {origins}.\n",
+        "origins": _origins(results),
+        "linear": _linear(results),
         "wins": _wins(results),
         "races": _races(figures),
         "headline": _headline(results, figures),
