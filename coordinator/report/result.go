@@ -28,7 +28,7 @@ type Result struct {
 	SpecDigest string `json:"spec_digest"`
 	// ModelHash identifies the model to the last bit: 32 hex digits.
 	ModelHash string `json:"model_hash"`
-	// DataVersions are those of the Delta Lake and Iceberg tables that the job has read.
+	// DataVersions names the version of each Delta Lake or Iceberg table that the job has read.
 	DataVersions []checkpoint.DataVersion `json:"data_versions,omitempty"`
 	// Metrics holds the last score of every split that was evaluated. FinalStage says of which model.
 	Metrics map[string]Quality `json:"metrics"`

@@ -71,7 +71,7 @@ type About struct {
 	MeasuredScores []checkpoint.Score `json:"measured_scores,omitempty"`
 	// Fields describe the training data. Artifacts of earlier versions have none.
 	Fields []checkpoint.Field `json:"fields,omitempty"`
-	// DataVersions are those of the Delta Lake and Iceberg tables that the job has read.
+	// DataVersions names the version of each Delta Lake or Iceberg table that the job has read.
 	DataVersions []checkpoint.DataVersion `json:"data_versions,omitempty"`
 	// Precision is the format of the embedding weights, one that is embedding.Known, or that of each
 	// table, in their order, with spaces between them; empty: f32.

@@ -31,7 +31,7 @@ func (t *writtenType) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, (*plain)(t))
 }
 
-// initialDefaults returns those of a metadata file by the ids of their fields. A field has the same one in all schemas.
+// initialDefaults returns the default values of a metadata file by field id. A field has the same default in all schemas.
 func initialDefaults(metadata []byte) (map[int]json.RawMessage, error) {
 	if !bytes.Contains(metadata, []byte("initial-default")) { // which saves decoding it again
 		return nil, nil
