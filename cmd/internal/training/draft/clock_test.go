@@ -49,7 +49,7 @@ func TestACrossMustBeatTheEmbeddingsOnLaterRecords(t *testing.T) {
 		}), Options{})
 	}
 	rankTwo := func(user, city int) float64 { return math.Sin(float64(user + 2*city)) }
-	expect(t, jobOf(400, 6, rankTwo), `left out: user_city\w*: on later records`)
+	expect(t, jobOf(400, 6, rankTwo), `left out: user_city\w*: this cross of user and city was tried, but their embeddings predict later records better`)
 	arbitrary := func(user, city int) float64 { return math.Sin(float64(user*user*city*city + user + city)) }
 	expect(t, jobOf(30, 30, arbitrary), `cross: \[user, city\]`)
 }
