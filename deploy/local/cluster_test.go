@@ -373,7 +373,9 @@ func TestLostLogLinesAreToldAndHarmless(t *testing.T) {
 }
 
 func TestChildrenDieWithTheirParent(t *testing.T) {
-	l, err := hold(0)
+	var taken ports
+	defer taken.close()
+	l, err := taken.hold(0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/fathom-train/fathom/deploy/plan"
@@ -31,6 +33,9 @@ const host = "127.0.0.1"
 type ports struct {
 	number map[plan.Port]int
 	held   map[plan.Port]net.Listener
+	// claims are UDP sockets with the same numbers, which nobody reads. They tell
+	// other clusters that a port is taken while its process starts or is down.
+	claims []net.PacketConn
 }
 
 // allocate finds a free port for each, those of the file first: addresses that
@@ -39,7 +44,7 @@ func allocate(all []plan.Port, file string) (_ *ports, err error) {
 	p := &ports{number: map[plan.Port]int{}, held: map[plan.Port]net.Listener{}}
 	defer func() {
 		if err != nil {
-			p.release(all)
+			p.close()
 		}
 	}()
 	last, err := readPorts(file)
@@ -47,7 +52,7 @@ func allocate(all []plan.Port, file string) (_ *ports, err error) {
 		return nil, err
 	}
 	for _, port := range all {
-		l, err := hold(last[port.Process+"."+port.Name])
+		l, err := p.hold(last[port.Process+"."+port.Name])
 		if err != nil {
 			return nil, fmt.Errorf("find a port for %s: %w", port, err)
 		}
@@ -59,18 +64,32 @@ func allocate(all []plan.Port, file string) (_ *ports, err error) {
 
 // hold listens on the wanted port if there is one and it is free, else on a
 // free one.
-func hold(wanted int) (net.Listener, error) {
+func (p *ports) hold(wanted int) (net.Listener, error) {
 	if wanted > 0 {
-		if l, err := listen(wanted); err == nil {
+		if l, err := p.claim(wanted); err == nil {
 			return l, nil
 		}
 	}
 	for range portTries {
-		if l, err := listen(portMin + rand.IntN(portMax-portMin)); err == nil {
+		if l, err := p.claim(portMin + rand.IntN(portMax-portMin)); err == nil {
 			return l, nil
 		}
 	}
 	return listen(0)
+}
+
+// claim listens on a port unless another cluster has claimed it.
+func (p *ports) claim(port int) (net.Listener, error) {
+	claim, err := net.ListenPacket("udp", net.JoinHostPort(host, strconv.Itoa(port)))
+	if err != nil {
+		return nil, err
+	}
+	l, err := listen(port)
+	if err != nil {
+		return nil, errors.Join(err, claim.Close())
+	}
+	p.claims = append(p.claims, claim)
+	return l, nil
 }
 
 func listen(port int) (net.Listener, error) {
@@ -115,6 +134,15 @@ func (p *ports) release(these []plan.Port) {
 			delete(p.held, port)
 		}
 	}
+}
+
+// close gives all ports back, so that other clusters may take them.
+func (p *ports) close() {
+	p.release(slices.Collect(maps.Keys(p.held)))
+	for _, claim := range p.claims {
+		claim.Close() // nothing was sent
+	}
+	p.claims = nil
 }
 
 // address returns host:port.

@@ -110,7 +110,7 @@ func (c *Cluster) cleanUp() error {
 		c.launcher.close()
 	}
 	if c.ports != nil {
-		c.ports.release(c.plan.Ports())
+		c.ports.close()
 	}
 	if c.memory != nil {
 		errs = append(errs, c.memory.Close())
