@@ -215,12 +215,23 @@ func TestAFollowerOutlivesItsVersionAndItsCluster(t *testing.T) {
 	if out, err := s.try(`kubectl fathom recover --yes`); err == nil || !strings.Contains(out, "nothing was deleted") {
 		t.Fatalf("a cluster that works is recovered: %s", out)
 	}
-	s.run(`kubectl delete --wait=false pvc/data-clicks-etcd-{0,1} pod/clicks-etcd-{0,1}`)
+	s.loseMostOfEtcd()
 	s.await(`kubectl logs clicks-etcd-0`, `fathom recover`)
 	s.arrive(4)
 	s.run(`kubectl fathom recover --yes`, `job clicks is recovered`)
 	s.same(4)
 	s.run(`kubectl fathom follow`, `day2b.csv`)
+}
+
+// loseMostOfEtcd deletes two members with their volumes. No pod may start until both are gone,
+// or the first could join again while the second still ends, and the majority would never be lost.
+func (s *site) loseMostOfEtcd() {
+	s.t.Helper()
+	s.run(`nodes=$(KUBECONFIG=$ADMIN kubectl get nodes -o name --field-selector spec.unschedulable=false)
+		trap 'KUBECONFIG=$ADMIN kubectl uncordon $nodes' EXIT
+		KUBECONFIG=$ADMIN kubectl cordon $nodes
+		kubectl delete --wait=false pvc/data-clicks-etcd-{0,1}
+		KUBECONFIG=$ADMIN kubectl delete -n $NS pod/clicks-etcd-{0,1}`)
 }
 
 // example writes a file of deploy/examples with the test's image and bucket, and gives it its job.

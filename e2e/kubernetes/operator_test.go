@@ -98,7 +98,7 @@ func TestTheOperatorTakesOverAFollower(t *testing.T) {
 		t.Error("the edits have restarted pods")
 	}
 
-	s.run(`kubectl delete --wait=false pvc/data-clicks-etcd-{0,1} pod/clicks-etcd-{0,1}`)
+	s.loseMostOfEtcd()
 	s.await(`kubectl events --for trainingjob/clicks`, `Recovering`)
 	s.arrive(4)
 	s.same(4)
