@@ -33,6 +33,7 @@ var notRun = map[string]string{
 	"new-items.md":     "e2e/internal/interop runs its SQL in DuckDB",
 	"shop.md":          "e2e/serving tests its requests, and deploy/python/tests its SQL",
 	"python.md":        "deploy/python/tests runs its examples",
+	"lakehouse.md":     "needs a bucket and a catalog, so .ci/writers reads such tables",
 	"go.md":            "worker/scoring has its example as a test",
 	"architecture.md":  "it is no guide",
 	"cli.md":           "it is a reference",
