@@ -114,13 +114,14 @@ func calibrationIn(scores []*proto.Score, step uint64) *proto.Calibration {
 	return nil
 }
 
-// awaitsCalibration reports whether one is about to be fitted for the model of a step. Its checkpoint waits for that,
-// or what a warm start inherits would depend on timing.
-func (r *run) awaitsCalibration(step uint64) bool {
+// awaitsScore reports whether an evaluation is about to fit a calibration for the model of a step, or may find it the best.
+// Its checkpoint waits for that, or what a warm start inherits and what a published model reports would depend on timing.
+func (r *run) awaitsScore(step uint64) bool {
 	if r.awaitsLevel() {
 		return step == r.position.status.GetSteps()
 	}
-	return r.calibrates() && step == r.position.lastStep &&
+	needsScore := r.calibrates() || r.restoresBest() && r.rows(splitValid) > 0
+	return needsScore && step == r.position.lastStep &&
 		(r.position.stage() == stageTraining || r.position.stage() == stageValidating && r.evaluation.result() == nil)
 }
 

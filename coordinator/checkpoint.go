@@ -251,9 +251,9 @@ func (c *checkpoints) tendAttempt(ctx context.Context, a *attempt, now time.Time
 		}
 	}
 	switch {
-	case missing == 0 && r.awaitsCalibration(a.step):
+	case missing == 0 && r.awaitsScore(a.step):
 		if now.Sub(a.reached) > attemptTimeout {
-			c.giveUp(a, now, fmt.Errorf("the validation that fits its calibration has not ended after %s", attemptTimeout))
+			c.giveUp(a, now, fmt.Errorf("the validation of its model has not ended after %s", attemptTimeout))
 		}
 	case missing == 0:
 		a.committing = true

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -458,6 +459,53 @@ func TestTheCheckpointOfAValidationIsWrittenOnce(t *testing.T) {
 		}
 		if len(attempts) == 0 {
 			t.Error("no checkpoint was ordered")
+		}
+	})
+}
+
+// TestTheBestCheckpointHasItsScore: a model is published from it, also if a regular checkpoint fell on that step.
+func TestTheBestCheckpointHasItsScore(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *cluster) {
+		dir := t.TempDir()
+		c.coordinator("c0")
+		c.servers("c0")
+		c.worker("worker-0", simWorker{digest: "d", stepMs: 5000}, "c0")
+		ctl := c.control("c0")
+		name := submit(t, ctl, spec(t, "best", into(dir, func(j *job.Job) {
+			j.Spec.Train.RestoreBest = true
+			j.Spec.Checkpoint.EverySteps = 1
+			j.Spec.Checkpoint.Keep = 100
+		})))
+		s := await(t, ctl, name, inPhase(proto.Phase_PHASE_DONE))
+		var scored []uint64
+		for _, m := range manifests(t, dir) {
+			if len(m.Scores) > 0 {
+				scored = append(scored, m.Step)
+			}
+		}
+		i := slices.IndexFunc(s.GetScores(), (*proto.Score).GetBest)
+		if i < 0 || !slices.Contains(scored, s.GetScores()[i].GetVersion()) {
+			t.Errorf("the checkpoints of the steps %v have a score, and the scores are %v", scored, s.GetScores())
+		}
+	})
+}
+
+// TestNoCheckpointWaitsForAValidationThatNeverComes: an update may inherit restore_best and have no validation records.
+func TestNoCheckpointWaitsForAValidationThatNeverComes(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *cluster) {
+		dir := t.TempDir()
+		c.coordinator("c0")
+		c.servers("c0")
+		c.worker("worker-0", simWorker{digest: "d", trainOnly: true}, "c0")
+		ctl := c.control("c0")
+		name := submit(t, ctl, spec(t, "unvalidated", into(dir, func(j *job.Job) {
+			j.Spec.Train.RestoreBest = true
+			j.Spec.Checkpoint.AtEnd = true
+		})))
+		s := await(t, ctl, name, inPhase(proto.Phase_PHASE_DONE))
+		written := manifests(t, dir)
+		if len(written) == 0 || written[len(written)-1].Step != s.GetSteps() {
+			t.Errorf("the job of %d steps has the checkpoints %v", s.GetSteps(), s.GetCheckpoints())
 		}
 	})
 }
