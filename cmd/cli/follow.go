@@ -237,7 +237,7 @@ func (a *app) printFollower(o output, f *proto.Follower, workdir string) error {
 		fmt.Fprintf(out, "waits: %s\n", text.Line(follow.FileName(w)))
 	}
 	if f.GetAside() > 0 {
-		fmt.Fprintln(out, "A file that was set aside is tried again when it changes, or by: "+follow.RetryCommand(workdir, "FILE"))
+		fmt.Fprintln(out, "A file that was set aside (quarantined) is tried again when it changes, or by: "+follow.RetryCommand(workdir, "FILE"))
 	}
 	return nil
 }

@@ -266,7 +266,7 @@ func (l learning) rate(r resolver, share float64) any {
 
 var lastRules = []defaultRule{
 	byProfile(autoCountOnce, "Most items of a large catalog have too few events to learn a row of their own."),
-	byProfile(autoLinearRate, "A new id must get its own level within one file, while its embedding would overfit at that pace."),
+	byProfile(autoLinearRate, "A new id must get its own linear weight within one file, while its embedding would overfit at that pace."),
 	byProfile(rowOptimizer+autoBeta1, "With less momentum, a row responds sooner. In a warm start, its momentum moves only when its value occurs, which may be days later."),
 	{autoFrequent, cases{{"The optimizer is LAMB or Adam.", "4 divided by the number of fields, but at most 1"}},
 		"The rows that most records read would all correct the same error, and overshoot together.",

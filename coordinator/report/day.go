@@ -196,7 +196,7 @@ func dayRows(days []Day) [][]string {
 }
 
 // dayLegend explains the table.
-const dayLegend = "The scores are those of the served model, before it was trained on the day. The level is its mean prediction over the label rate."
+const dayLegend = "The scores are those of the served model, before it was trained on the day. The level is its calibration ratio, the mean prediction over the label rate."
 
 // DayLines is the table of the newest days, with one line for each. It is empty without any.
 func DayLines(days []Day) []string {

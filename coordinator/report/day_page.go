@@ -72,7 +72,7 @@ func dayPlots(days []Day) (plots []*plot) {
 			}
 			return math.NaN()
 		}},
-		{"level", "Level: mean prediction / label rate", func(d Day) float64 { return ifPositive(d.Calibration) }},
+		{"level", "Calibration ratio: mean prediction / label rate", func(d Day) float64 { return ifPositive(d.Calibration) }},
 		{"rate", "Label rate", func(d Day) float64 {
 			if d.LabelRate != nil {
 				return *d.LabelRate
