@@ -45,7 +45,7 @@ func TestDamagedSnapshotIsNamedAndReplaced(t *testing.T) {
 
 // diverging is the code that the servers ps-1 run with in TestDivergedReplicaIsNamed
 // in the place of accepted: one lane of a step counts twice.
-const accepted, diverging = "\tm.put(c)\n\ts.applied = index\n", `	if slices.Contains(os.Args, "ps-1") && m.version == 20 && c.push.ID.Lane == 0 {
+const accepted, diverging = "\tm.put(c)\n\ts.applied = index\n", `	if slices.Contains(os.Args, "ps-1") && c.push.ID.Step == 20 && c.push.ID.Lane == 0 {
 		for _, r := range c.push.Rows {
 			r.Grads = append(make([]float32, 0, len(r.Keys)*r.Width), r.Grads...)
 			r.Spread()
