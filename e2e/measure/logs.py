@@ -100,9 +100,9 @@ def train(sh: Shell, past: pd.DataFrame, catalog: pd.DataFrame | None) -> Iterat
 
 
 def logs(sh: Shell) -> Iterator[Result]:
-    for name, read in LOGS.items():
+    loaded = {name: read(sh.places) for name, read in LOGS.items()}  # a missing file is reported before the first training
+    for name, (events, catalog) in loaded.items():
         (here := Shell(sh.places, sh.work / name)).work.mkdir()
-        events, catalog = read(sh.places)
         past, later, queries = divide(events)
         models = list(train(here, past, catalog))
         current = np.mean([hits(here, model, queries, "hist_item") for model in models], axis=0)
