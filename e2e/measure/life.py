@@ -422,6 +422,7 @@ def long_life(sh: Shell, log: str, seed: int) -> Life:
 
 def life(sh: Shell) -> Iterator[Result]:
     """Each life has a process of its own, which counts only its own CPU time."""
+    ALL["ratings"].source(sh.places)  # a missing file would otherwise be reported only after the generated lives
     with ProcessPoolExecutor(len(LOGS) * len(SEEDS)) as pool:
         lives = {log: [pool.submit(long_life, sh, log, seed) for seed in SEEDS] for log in LOGS}
         for log, seeds in lives.items():

@@ -36,7 +36,7 @@ SPIKE_MAX = 0.1
 def arguments() -> argparse.Namespace:
     p = argparse.ArgumentParser(description=__doc__)
     p.add_argument("--fathom", type=Path, default=ROOT / "bin/fathom", help="the binary")
-    p.add_argument("--data", type=Path, nargs="*", default=[], metavar="DIR", help="the folders with the real data sets")
+    p.add_argument("--data", type=Path, nargs="*", action="extend", default=[], metavar="DIR", help="the folders with the real data sets")
     p.add_argument("--cache", type=Path, default=ROOT / "bin/quality", metavar="DIR", help="where the prepared splits are kept")
     p.add_argument("--sets", nargs="*", choices=[*GROUPS, *ALL], default=["all"], help="data sets, or groups of them")
     p.add_argument("--figures", nargs="+", choices=FIGURES, help="measure these tables of docs/benchmarks.md instead of the suite")
