@@ -123,7 +123,8 @@ def _origins(results: list[Result]) -> str:
 def _races(figures: list[Result]) -> str:
     """Return the README's comparison with PyTorch, which has all races with equal work."""
     stored = {one["table"]: one for one in figures}
-    table = [["data set", "processor", "AUC, fathom", "AUC, PyTorch", "CPU seconds, fathom", "CPU seconds, PyTorch"]]
+    table = [["data set", "AUC, fathom", "AUC, PyTorch", "CPU seconds, fathom", "CPU seconds, PyTorch"]]
+    processors = set()
     for name, title in {
         "movielens": "MovieLens 1M",
         "million": "1 million generated clicks",
@@ -133,9 +134,9 @@ def _races(figures: list[Result]) -> str:
         rows = stored[name]["rows"]
         ours = next(row for row in rows if row["training"] == "unedited")
         theirs = next(row for row in rows if row["program"].startswith("PyTorch") and re.fullmatch(r"\d+ epochs", row["training"]))
-        processor = " ".join(stored[name]["processor"].replace("(R)", "").split()[:2])
-        table.append([title, processor, *(f"{r['test AUC']:.3f}" for r in (ours, theirs)), *(f"{r['CPU s']:.0f}" for r in (ours, theirs))])
-    return _markdown(table, 2)
+        processors.add(stored[name]["processor"])
+        table.append([title, *(f"{r['test AUC']:.3f}" for r in (ours, theirs)), *(f"{r['CPU s']:.0f}" for r in (ours, theirs))])
+    return _markdown(table, 1) + f"\nThe processor was an {' or an '.join(sorted(processors))}.\n"
 
 
 def _headline(results: list[Result], figures: list[Result]) -> str:
