@@ -106,14 +106,11 @@ func TestALostRelayOrCarrierDelaysOneStep(t *testing.T) {
 	known := newTruth()
 	calm := simulate(t, "calm", 0, schedule{size: z}, known, alter)
 	const away = 40 * time.Second
-	// The worker is replaced within five seconds. If a relay moves meanwhile, the others can wait twice for weights that it has lost,
-	// for up to eight seconds each time.
-	const replaced = 25 * time.Second
 	faults := map[time.Duration][]fault{}
 	for i, name := range z.names(rolePS) {
 		after := time.Duration(7*i) * time.Millisecond
 		faults[15*time.Second] = append(faults[15*time.Second], fault{kind: "kill", nodes: []string{name}, after: after, lasts: away, draw: 1})
-		faults[replaced] = append(faults[replaced], fault{kind: "cut both", nodes: append([]string{z.names(roleWorker)[i]}, z.names(rolePS)...), after: after, lasts: away, draw: 1})
+		faults[away/2] = append(faults[away/2], fault{kind: "cut both", nodes: append([]string{z.names(roleWorker)[i]}, z.names(rolePS)...), after: after, lasts: away, draw: 1})
 	}
 	for limit, all := range faults {
 		for _, f := range all {
