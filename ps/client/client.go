@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -105,6 +106,9 @@ type Client struct {
 	run       uint64
 	transport transport
 	attempts  attempts
+	// patience is the time.Duration for which Relays wait for weights, or 0 before the first step. It is kept here because a
+	// worker gets new Relays whenever its lanes change, which is when weights are most often missing.
+	patience atomic.Int64
 
 	// mu guards routes, which is replaced and never changed.
 	mu     sync.RWMutex

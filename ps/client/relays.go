@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,7 +23,7 @@ import (
 const (
 	// sliceWords bounds what one call to a relay carries.
 	sliceWords = 2 << 20
-	// checkEvery is how often the relays are asked whether they still have the gradients of a step that is not applied.
+	// checkEvery is how often the relays are asked whether they still have the gradients and weights of a step that is not applied.
 	checkEvery = time.Second
 	// A worker waits for the relays' weights at least and at most so long before it pulls them from their shards.
 	patienceMin, patienceMax = 2 * time.Second, 8 * time.Second
@@ -40,8 +41,7 @@ type Relays struct {
 	lanes int
 	words []int
 	// slices are the dense tensors, cut evenly. Slice i is with the leader of shard i, modulo the number of shards.
-	slices   [][]*proto.RelayPiece
-	patience atomic.Int64 // a time.Duration
+	slices [][]*proto.RelayPiece
 
 	mu sync.Mutex
 	// changed is closed and replaced when one of the fields below changes.
@@ -49,6 +49,14 @@ type Relays struct {
 	reached uint64 // a version that all shards have
 	// unanswered has the step of every Push that some shard has not acknowledged yet.
 	unanswered []uint64
+	// carried is what this worker has offered, by step, until the step's first Push takes it over.
+	carried map[uint64]carriedWeights
+}
+
+// carriedWeights names the weights that a carrier has offered. It holds no values, because the worker reuses their memory.
+type carriedWeights struct {
+	version uint64
+	tensors [][]float32 // empty for those that were offered, and nil for the others
 }
 
 // Relays returns the relays of a job with so many lanes. words are the lengths of its dense tensors as they travel,
@@ -58,8 +66,7 @@ func (c *Client) Relays(lanes int, words []int, bf16 []uint16) *Relays {
 	for _, n := range words {
 		total += n
 	}
-	r := &Relays{c: c, lanes: lanes, words: words, changed: make(chan struct{})}
-	r.patience.Store(int64(patienceMax))
+	r := &Relays{c: c, lanes: lanes, words: words, changed: make(chan struct{}), carried: map[uint64]carriedWeights{}}
 	r.slices = make([][]*proto.RelayPiece, shards*(1+total/(shards*sliceWords)))
 	size, at := total/len(r.slices)+1, 0
 	for id, n := range words {
@@ -85,15 +92,18 @@ func (r *Relays) Pull(ctx context.Context, step, version uint64, lanes []int, ro
 		return r.pull(ctx, version, rows, dense)
 	}
 	own, others := make([][]float32, len(dense)), make([][]float32, len(dense))
+	carried := carriedWeights{version, make([][]float32, len(dense))}
 	for i, route := range r.c.current() {
 		for _, id := range route.Dense {
-			if slices.Contains(lanes, r.carrier(i)) {
+			if dense[id] != nil && slices.Contains(lanes, r.carrier(i)) {
 				own[id] = dense[id]
+				carried.tensors[id] = []float32{}
 			} else {
 				others[id] = dense[id]
 			}
 		}
 	}
+	r.change(func() { r.carried[step] = carried })
 	head := &proto.RelayRequest{Step: step, Weights: true}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
@@ -109,21 +119,21 @@ func (r *Relays) Pull(ctx context.Context, step, version uint64, lanes []int, ro
 		if err := r.take(waiting, head, others); err == nil || waiting.Err() == nil {
 			return err
 		}
-		return r.c.pullDense(ctx, version, others) // a carrier is late, or a relay has lost them
+		return r.c.pullDense(ctx, version, others) // a carrier is late
 	})
 	g.Go(func() error {
 		if err := r.pull(ctx, version, rows, nil); err != nil {
 			return err
 		}
 		// Now the weights exist. How long they took to come says what to expect next time.
-		began, limit := time.Now(), time.NewTimer(time.Duration(r.patience.Load()))
+		began, limit := time.Now(), time.NewTimer(cmp.Or(time.Duration(r.c.patience.Load()), patienceMax))
 		defer limit.Stop()
 		select {
 		case <-limit.C:
 			giveUp()
 		case <-waiting.Done():
 		}
-		r.patience.Store(int64(min(patienceMin+2*time.Since(began), patienceMax)))
+		r.c.patience.Store(int64(min(patienceMin+2*time.Since(began), patienceMax)))
 		return nil
 	})
 	return g.Wait()
@@ -174,7 +184,7 @@ func (c *Client) pullDense(ctx context.Context, version uint64, dense [][]float3
 }
 
 // Push is Client.Push, but it returns only when a Pull has shown that all shards have applied the step: until then a
-// relay may need the gradients again.
+// relay may need the gradients again, or the weights for a worker that takes over lanes.
 //
 // A push is acknowledged only when the slowest worker's has come, which would hide who is slow. So Push calls delivered
 // when the relays have the gradients, and the shards have acknowledged the steps before.
@@ -188,7 +198,13 @@ func (r *Relays) Push(ctx context.Context, id wire.PushID, grads *Gradients, del
 		}
 		return err
 	}
-	r.change(func() { head.Reached, r.unanswered = r.reached, append(r.unanswered, id.Step) })
+	var carried carriedWeights
+	r.change(func() {
+		head.Reached = r.reached
+		r.unanswered = append(r.unanswered, id.Step)
+		carried = r.carried[id.Step]
+		delete(r.carried, id.Step)
+	})
 	g, ctx := errgroup.WithContext(ctx)
 	open, applied := context.WithCancel(ctx)
 	g.Go(func() error {
@@ -226,9 +242,41 @@ func (r *Relays) Push(ctx context.Context, id wire.PushID, grads *Gradients, del
 			if err := unlessOver(open, r.offer(open, head, grads.Dense, true)); err != nil {
 				return err
 			}
+			if err := unlessOver(open, r.restore(open, id.Step, carried)); err != nil {
+				return err
+			}
 		}
 	})
 	return g.Wait()
+}
+
+// restore pulls and offers the weights of a step again if a relay has lost them.
+func (r *Relays) restore(ctx context.Context, step uint64, carried carriedWeights) error {
+	if carried.tensors == nil {
+		return nil
+	}
+	head := &proto.RelayRequest{Step: step, Weights: true}
+	var lost atomic.Bool
+	err := r.each(ctx, head, carried.tensors, false, func(ctx context.Context, i int, req *proto.RelayRequest) error {
+		reply, err := r.c.transport.relay(ctx, i, proto.Relay_Offer_FullMethodName, req)
+		if reply.GetMissing() {
+			lost.Store(true)
+		}
+		return err
+	})
+	if err != nil || !lost.Load() {
+		return err
+	}
+	weights := make([][]float32, len(carried.tensors))
+	for id, tensor := range carried.tensors {
+		if tensor != nil {
+			weights[id] = make([]float32, r.words[id])
+		}
+	}
+	if err := r.c.pullDense(ctx, carried.version, weights); err != nil {
+		return err
+	}
+	return r.offer(ctx, head, weights, true)
 }
 
 // unlessOver drops the error of a call for a step that has been applied meanwhile.
