@@ -20,17 +20,17 @@ jobs:
     timeout-minutes: 90
     # The steps install Debian's packages as root, and end processes that need a parent to reap them.
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the version comes from the history
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
-          go-version: "1.26"
-      - uses: mamba-org/setup-micromamba@v2
+          go-version: "1.27"
+      - uses: mamba-org/setup-micromamba@v3
       - run: git config --global --add safe.directory "$PWD" && .ci/run ${{ matrix.tier }}
   release:
     if: github.ref_type == 'tag'
@@ -39,15 +39,15 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: make release
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes bin/release/*
         env:

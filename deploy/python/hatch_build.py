@@ -15,12 +15,12 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
-# The binary is static, so one wheel serves both C libraries. Go 1.26 needs macOS 12.
+# The binary is static, so one wheel serves both C libraries. Go 1.27 needs macOS 13.
 PLATFORMS = {
     "linux/amd64": "manylinux_2_17_x86_64.musllinux_1_1_x86_64",
     "linux/arm64": "manylinux_2_17_aarch64.musllinux_1_1_aarch64",
-    "darwin/amd64": "macosx_12_0_x86_64",
-    "darwin/arm64": "macosx_12_0_arm64",
+    "darwin/amd64": "macosx_13_0_x86_64",
+    "darwin/arm64": "macosx_13_0_arm64",
 }
 LEAN = "s3only,nooperator"  # as in the README, so that what it has compiled is used again
 SOURCES = "go"  # the folder of the Go module in a source distribution

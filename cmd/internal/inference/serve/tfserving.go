@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/worker/dataset"
