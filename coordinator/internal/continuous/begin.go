@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/text/unicode15"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
@@ -142,6 +143,12 @@ func (m *Manager) storeChain(ctx context.Context, links chain.Chain) error {
 	return err
 }
 
+// fileDigest identifies a job file together with its flags.
+func fileDigest(r *proto.FollowJob) [sha256.Size]byte {
+	quoted := fmt.Sprintf("%q %q %q %d", r.GetText(), r.GetSets(), r.GetModels(), r.GetKeep())
+	return sha256.Sum256([]byte(unicode15.Escape(quoted)))
+}
+
 // ApplyFile follows the job file that the coordinator was started with, if that is new or has changed, and reports
 // whether it has tried to. An unchanged file does not undo what people have made of the follower since.
 func (m *Manager) ApplyFile(ctx context.Context, s store.Store, r *proto.FollowJob) (tried bool, err error) {
@@ -150,7 +157,7 @@ func (m *Manager) ApplyFile(ctx context.Context, s store.Store, r *proto.FollowJ
 		defer m.mu.Unlock()
 		m.AwaitsFile = false
 	}()
-	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d", r.GetText(), r.GetSets(), r.GetModels(), r.GetKeep()))
+	digest := fileDigest(r)
 	last, err := s.Get(ctx, m.keys.jobFile())
 	if err != nil && !errors.Is(err, store.ErrNotFound) || bytes.Equal(last.Value, digest[:]) {
 		return false, err

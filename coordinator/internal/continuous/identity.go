@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/text/unicode15"
 )
 
 // Ledger is implemented by Publishers whose stores remember jobs. A job that a new cluster trains again is then known, whatever
@@ -21,7 +22,7 @@ func Written(j *job.Job) string {
 	if j.Spec.From != nil {
 		from = j.Spec.From.Model
 	}
-	return fmt.Sprintf("%q %s %q %v", j.Metadata.Name, j.Digest(), from, j.Spec.Budget)
+	return unicode15.Escape(fmt.Sprintf("%q %s %q %v", j.Metadata.Name, j.Digest(), from, j.Spec.Budget))
 }
 
 // identity is the same for every training of a job file on the same data. It is empty until the data are known.

@@ -58,8 +58,9 @@ var layers = map[string][]string{
 	// identity is who may call what, beside the contract of what can be called.
 	"proto/identity": {"proto"},
 	// text shows what users wrote, in messages and scripts of every layer.
-	"proto/text": {},
-	"ps/wire":    {"shard", "compute/kernel", "compute/embedding"},
+	"proto/text":           {},
+	"proto/text/unicode15": {},
+	"ps/wire":              {"shard", "compute/kernel", "compute/embedding"},
 	// frame is the gRPC codec that passes encoded bodies through.
 	"ps/frame":          {"proto", "ps/internal/spare"},
 	"ps/internal/spare": {},
@@ -103,7 +104,7 @@ var layers = map[string][]string{
 	"coordinator/internal/stored":     {"ps/checkpoint"},
 	"coordinator/internal/tracetest":  {"coordinator/store"},
 	"coordinator/internal/errand":     {"coordinator/frontier", "coordinator/internal/stored", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export"},
-	"coordinator/internal/continuous": {"coordinator/internal/errand", "coordinator/internal/corrections", "proto/fault", "coordinator/internal/tracetest", "coordinator/frontier", "proto/text/show", "ps/export", "ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},
+	"coordinator/internal/continuous": {"proto/text/unicode15", "coordinator/internal/errand", "coordinator/internal/corrections", "proto/fault", "coordinator/internal/tracetest", "coordinator/frontier", "proto/text/show", "ps/export", "ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},
 	"coordinator": {"coordinator/internal/tracetest", "coordinator/frontier", "proto/version", "ps/bucket", "shard", "coordinator/search", "compute/kernel", "compute/random", "compute/optim", "compute/model", "compute/embedding", "compute/eval", "proto", "proto/identity",
 		"coordinator/job", "coordinator/task", "coordinator/placement", "coordinator/internal/monitor", "coordinator/internal/continuous", "coordinator/internal/errand", "coordinator/internal/stored", "coordinator/store", "coordinator/client", "ps/checkpoint", "ps/newfile",
 		"coordinator/internal/firstpass",
@@ -118,16 +119,16 @@ var layers = map[string][]string{
 	"worker/dataset/internal/iceberg": {"worker/internal/parallel", "ps/bucket", "worker/dataset/internal/decimal", "worker/dataset/internal/delta", "worker/dataset/internal/parquet"},
 	"worker/dataset/internal/delta":   {"worker/dataset/internal/parquet"},
 	// The comment of package dataset says what each of its parts owns.
-	"worker/dataset/internal/tokens":    {"compute/kernel"},
+	"worker/dataset/internal/tokens":    {"proto/text/unicode15", "compute/kernel"},
 	"worker/dataset":                    {"worker/internal/huge", "worker/dataset/internal/decimal", "ps/bucket", "worker/dataset/internal/tokens", "worker/internal/parallel", "worker/dataset/internal/parquet", "compute/model", "worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
 	"worker/dataset/internal/block":     {"compute/kernel", "shard"},
 	"worker/dataset/internal/cells":     {"worker/dataset/internal/decimal", "worker/dataset/internal/spelling", "worker/dataset/internal/fault"},
 	"worker/dataset/internal/derive":    {"compute/embedding", "coordinator/job", "shard", "worker/dataset/internal/block", "worker/dataset/internal/fault"},
 	"worker/dataset/internal/encode":    {"worker/dataset/internal/decimal", "worker/dataset/internal/tokens", "compute/embedding", "worker/dataset/internal/spelling", "compute/random", "coordinator/job", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/schema"},
 	"worker/dataset/internal/fault":     {"proto/text", "worker/dataset/internal/place"},
-	"worker/dataset/internal/normal":    {"worker/dataset/internal/decimal", "coordinator/job", "shard", "worker/dataset/internal/cells"},
+	"worker/dataset/internal/normal":    {"proto/text/unicode15", "worker/dataset/internal/decimal", "coordinator/job", "shard", "worker/dataset/internal/cells"},
 	"worker/dataset/internal/order":     {"compute/random"},
-	"worker/dataset/internal/schema":    {"worker/dataset/internal/decimal", "worker/dataset/internal/tokens", "compute/model", "worker/dataset/internal/spelling", "compute/kernel", "coordinator/job", "shard", "worker/dataset/internal/fault", "worker/dataset/internal/normal"},
+	"worker/dataset/internal/schema":    {"proto/text/unicode15", "worker/dataset/internal/decimal", "worker/dataset/internal/tokens", "compute/model", "worker/dataset/internal/spelling", "compute/kernel", "coordinator/job", "shard", "worker/dataset/internal/fault", "worker/dataset/internal/normal"},
 	"worker/dataset/internal/spelling":  {"worker/dataset/internal/decimal"},
 	"worker/dataset/internal/source":    {"worker/dataset/internal/decimal", "worker/dataset/internal/spelling", "worker/internal/parallel", "coordinator/job", "worker/dataset/internal/arrowipc", "worker/dataset/internal/cells", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/parquet", "worker/dataset/internal/place", "worker/dataset/internal/schema"},
 	"worker/dataset/internal/synthetic": {"compute/eval", "compute/kernel", "compute/random", "coordinator/job", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/schema", "worker/dataset/internal/source"},
@@ -138,7 +139,7 @@ var layers = map[string][]string{
 
 	"worker/scoring":                   {"worker/scoring/engine", "worker/dataset"},
 	"worker/internal/blend":            {"worker/internal/huge", "worker/internal/radix", "worker/trainer", "coordinator/report", "compute/model", "worker/internal/nearest", "worker/internal/events", "worker/dataset", "coordinator/job", "compute/random", "compute/kernel"},
-	"worker/internal/events":           {"worker/internal/huge", "proto/text/show", "compute/random", "ps/export", "ps/checkpoint", "worker/dataset", "coordinator/job", "compute/kernel"},
+	"worker/internal/events":           {"proto/text/unicode15", "worker/internal/huge", "proto/text/show", "compute/random", "ps/export", "ps/checkpoint", "worker/dataset", "coordinator/job", "compute/kernel"},
 	"worker/internal/huge":             {},
 	"worker/internal/radix":            {},
 	"worker/internal/nearest":          {"worker/internal/huge", "compute/kernel"},
@@ -197,7 +198,7 @@ var layers = map[string][]string{
 	// live serves the page of a cluster.
 	"cmd/internal/reporting/runs":        {"coordinator/report", "ps/newfile"},
 	"cmd/internal/reporting/tensorboard": {"coordinator/report/jobtest", "proto/text/show", "proto"},
-	"cmd/internal/reporting/live":        {"cmd/internal/platform/process", "coordinator/report/jobtest", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/reporting/runs", "proto/text/show", "coordinator/client", "proto"},
+	"cmd/internal/reporting/live":        {"proto/identity", "cmd/internal/platform/process", "coordinator/report/jobtest", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/reporting/runs", "proto/text/show", "coordinator/client", "proto"},
 	"coordinator/report": {"coordinator/internal/monitor", "coordinator/frontier", "ps/bucket", "ps/checkpoint", "coordinator/report/jobtest", "worker/artifact", "proto/text/show", "proto/version", "compute/eval", "compute/model", "coordinator/job", "coordinator/search",
 		"proto", "proto/text", "ps/export", "ps/newfile", "shard", "worker/dataset"},
 	"cmd/internal/reporting/progress": {"coordinator/report", "proto/text/show", "proto", "worker/dataset"},
@@ -316,10 +317,9 @@ var owners = map[string][]string{
 	"go.opentelemetry.io/proto/otlp":         {"ps/tracing"}, // of its test
 	"github.com/redis/go-redis/v9":           {"cmd/internal/inference/intake", "e2e/serving"},
 	"golang.org/x/time":                      {"cmd/internal/inference/intake"},
-	"github.com/go-json-experiment/json":     {"cmd/internal/inference/serve", "worker/dataset/internal/source"}, // until it is encoding/json/v2
 	"github.com/rivo/uniseg":                 {"worker/dataset/internal/tokens"},
 	"github.com/robfig/cron/v3":              {"cmd/internal/platform/operator"},
-	"golang.org/x/text":                      {"worker/dataset/internal/tokens", "worker/dataset", "worker/dataset/internal/normal", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/place"},
+	"golang.org/x/text":                      {"proto/text/unicode15", "worker/dataset/internal/tokens", "worker/dataset", "worker/dataset/internal/normal", "worker/dataset/internal/source", "worker/dataset/internal/place"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/fathom"},
 	"golang.org/x/net":                       {"cmd/internal/analysis/bench"}, // frames of HTTP/2
 	"google.golang.org/protobuf":             {"coordinator/internal/errand", "coordinator/internal/continuous", "cmd/internal/analysis/bench", "proto", "ps", "ps/client", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "cmd/internal/reporting/live", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "compute/graph", "compute/graph/graphtest"},

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/text/unicode15"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -209,7 +210,7 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	sum := sha256.New()
 	fmt.Fprintln(sum, "fathom events 1", s.Tally, at.Sums[at.Shares], at.Cut, TowerEvents(p.Job), d.Retrieval().Repeats)
 	for _, row := range append(catalog.Rows, catalog.Columns, d.TowerColumns(true), d.TowerColumns(false)) {
-		fmt.Fprintf(sum, "%q", row)
+		fmt.Fprint(sum, unicode15.Escape(fmt.Sprintf("%q", row)))
 	}
 	if err := names.write(sum); err != nil {
 		return err

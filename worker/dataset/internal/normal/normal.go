@@ -13,6 +13,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/text/unicode15"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
@@ -22,7 +23,7 @@ import (
 //
 //   - white space around a value goes, and a byte order mark; a no-break space within it
 //     is a space;
-//   - accents are composed (NFC);
+//   - accents are composed (NFC of Unicode 15.0);
 //   - numbers lose what says only how they were stored: 17.0, 1.7e1 and 1.7E+01 are
 //     17, -0 is 0. Texts that may be codes stay: 007, 1.10, 1e5, +5;
 //   - True and TRUE are true, False and FALSE are false, as a column of bools has it;
@@ -171,7 +172,7 @@ func (n *Normalizer) form(buf *[]byte, v []byte) []byte {
 			v = bytes.ReplaceAll(v, noBreakSpace, []byte{' '})
 		}
 		if !norm.NFC.IsNormal(v) {
-			return norm.NFC.Bytes(v)
+			return []byte(unicode15.NFC(string(v)))
 		}
 	}
 	switch string(v) {

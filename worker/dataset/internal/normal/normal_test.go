@@ -114,3 +114,19 @@ func TestTimestampsAreWrittenInUTC(t *testing.T) {
 		}
 	}
 }
+
+// Stored models have the keys that Unicode 15.0 gives. Unicode 17 would compose or reorder each of these texts.
+func TestNewerCharactersKeepTheirKeys(t *testing.T) {
+	t.Parallel()
+	n := New(nil, job.RulesDefault)
+	for text, want := range map[string]string{
+		"\U000105D2\u0307":             "\U000105D2\u0307",
+		"e\u1add\u0301":                "e\u1add\u0301",
+		"u\u0308 \U00016D67\U00016D67": "\u00fc \U00016D67\U00016D67",
+		"a\u0897\u0323 e\u0301":        "a\u0897\u0323 \u00e9",
+	} {
+		if got := string(n.Value(new([]byte), []byte(text))); got != want {
+			t.Errorf("%+q becomes %+q, want %+q", text, got, want)
+		}
+	}
+}

@@ -6,8 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/unicode/norm"
-
+	"github.com/fathom-train/fathom/proto/text/unicode15"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 )
@@ -35,7 +34,7 @@ func FindColumn(names []string, want string) (int, error) {
 }
 
 // normalName returns the normal form of a column's name.
-func normalName(name string) string { return norm.NFC.String(strings.TrimFunc(name, normal.BlankRune)) }
+func normalName(name string) string { return unicode15.NFC(strings.TrimFunc(name, normal.BlankRune)) }
 
 // SlotsOf maps named columns to columns of the record batch; -1 is for none.
 func SlotsOf(names []string, s *Schema) ([]int, error) {

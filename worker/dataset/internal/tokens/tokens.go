@@ -8,13 +8,13 @@ package tokens
 import (
 	"iter"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/rivo/uniseg"
 	"golang.org/x/text/cases"
 	"golang.org/x/text/unicode/norm"
-	"golang.org/x/text/unicode/rangetable"
+
+	"github.com/fathom-train/fathom/proto/text/unicode15"
 )
 
 // Of yields the words of a text, with their case folded. Words that touch are also yielded as a pair. So a script without
@@ -40,8 +40,6 @@ func Of(text string) iter.Seq[string] {
 	}
 }
 
-var assigned = rangetable.Assigned("15.0.0")
-
 // fold removes the differences of case, and of compatible forms such as wide letters. Newer characters become spaces.
 func fold(text string) string {
 	if IsASCII(text) {
@@ -51,7 +49,7 @@ func fold(text string) string {
 		switch {
 		case r == '’':
 			return '\''
-		case r == utf8.RuneError || !unicode.Is(assigned, r):
+		case r == utf8.RuneError || unicode15.Lacks(r):
 			return ' '
 		}
 		return r
