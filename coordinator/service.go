@@ -152,7 +152,7 @@ func New(cfg Config) (*Service, error) {
 	s.server = grpc.NewServer(append(cfg.Identity.Interceptors(cfg.Logger),
 		grpc.Creds(cfg.Identity.Listener()),
 		grpc.MaxConcurrentStreams(streamsMax),
-		grpc.MaxHeaderListSize(16<<10),
+		grpc.MaxHeaderListSize(identity.HeaderBytesMax),
 		grpc.ConnectionTimeout(identity.HandshakeTimeout),
 		grpc.MaxRecvMsgSize(requestBytesMax), grpc.MaxSendMsgSize(client.MessageBytesMax),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 10 * time.Second, Timeout: 3 * time.Second,

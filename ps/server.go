@@ -115,7 +115,7 @@ func New(cfg Config) (*Server, error) {
 		grpc.MaxSendMsgSize(frame.MaxReply),
 		grpc.MaxConcurrentStreams(1024),
 		grpc.NumStreamWorkers(callWorkers),
-		grpc.MaxHeaderListSize(16<<10),
+		grpc.MaxHeaderListSize(identity.HeaderBytesMax),
 		grpc.ConnectionTimeout(identity.HandshakeTimeout),
 		grpc.InitialWindowSize(16<<20),
 		grpc.InitialConnWindowSize(32<<20),

@@ -31,9 +31,8 @@ import (
 
 // Limits of a request.
 const (
-	// RequestBytesMax limits the size of the body, and headerBytesMax that of the headers.
+	// RequestBytesMax limits the size of the body.
 	RequestBytesMax = 32 << 20
-	headerBytesMax  = 16 << 10
 	// RecordsMax limits the number of records.
 	RecordsMax = 1 << 14
 	// readTimeout is how long the body of a request may take.
@@ -157,14 +156,15 @@ func New(ctx context.Context, c Config) (s *Server, err error) {
 	}
 	s.http = &http.Server{
 		Handler: s.partingWith(s.routes()), ConnState: s.count, ReadHeaderTimeout: identity.HandshakeTimeout, ReadTimeout: readTimeout, WriteTimeout: answerTimeout,
-		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: headerBytesMax, ErrorLog: log.New(&complaints{log: c.Log}, "", 0),
+		IdleTimeout: 2 * time.Minute, ErrorLog: log.New(&complaints{log: c.Log}, "", 0),
 	}
+	identity.LimitHeaders(s.http)
 	if c.Identity != nil {
 		s.http.TLSConfig = c.Identity.ServerOptional()
 	}
 	s.grpc = grpc.NewServer(append(c.Identity.Interceptors(c.Log), grpc.Creds(c.Identity.Listener()), grpc.MaxRecvMsgSize(RequestBytesMax), grpc.ChainUnaryInterceptor(s.call), grpc.ForceServerCodecV2(codec{}), grpc.NumStreamWorkers(callWorkers),
 		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connWindow),
-		grpc.MaxConcurrentStreams(1024), grpc.MaxHeaderListSize(headerBytesMax), grpc.ConnectionTimeout(identity.HandshakeTimeout),
+		grpc.MaxConcurrentStreams(1024), grpc.MaxHeaderListSize(identity.HeaderBytesMax), grpc.ConnectionTimeout(identity.HandshakeTimeout),
 		// Pings find clients that have stopped reading. The age limit makes clients reconnect, which picks up new
 		// certificates and rebalances the load.
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 10 * time.Second, Timeout: answerTimeout,

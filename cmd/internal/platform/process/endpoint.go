@@ -31,9 +31,6 @@ type endpoint struct {
 	component  atomic.Pointer[Component] // nil while the process starts
 }
 
-// headerBytesMax bounds the header of a request, as that of a call (docs/security.md).
-const headerBytesMax = 16 << 10
-
 // readier is a component that knows whether it can be counted on.
 type readier interface {
 	// Ready returns why not.
@@ -86,7 +83,8 @@ func openEndpoint(addr string, logs *logRing, self *identity.Source) (*endpoint,
 	e.server = &http.Server{Handler: self.Handler(mux, "/healthz", "/readyz"),
 		ReadHeaderTimeout: identity.HandshakeTimeout, // of TLS, too
 		ReadTimeout:       10 * time.Second, IdleTimeout: 2 * time.Minute,
-		MaxHeaderBytes: headerBytesMax - 4096} // net/http takes so many more
+	}
+	identity.LimitHeaders(e.server)
 	return e, nil
 }
 

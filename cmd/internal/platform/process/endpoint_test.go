@@ -25,19 +25,19 @@ func TestEndpointOutlastsHostilePeers(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	for length, want := range map[int]int{15 << 10: http.StatusOK, 17 << 10: http.StatusRequestHeaderFieldsTooLarge} {
+	for _, c := range []struct{ length, want int }{{15 << 10, http.StatusOK}, {17 << 10, http.StatusRequestHeaderFieldsTooLarge}} {
 		request, err := http.NewRequest("GET", "http://"+e.advertised+"/healthz", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		request.Header.Set("X-Long", strings.Repeat("x", length))
+		request.Header.Set("X-Long", strings.Repeat("x", c.length))
 		reply, err := http.DefaultClient.Do(request)
 		if err != nil {
 			t.Fatal(err)
 		}
 		reply.Body.Close()
-		if reply.StatusCode != want {
-			t.Errorf("a header of %d bytes: %s, want %d", length, reply.Status, want)
+		if reply.StatusCode != c.want {
+			t.Errorf("a header of %d bytes: %s, want %d", c.length, reply.Status, c.want)
 		}
 	}
 	long, err := http.NewRequest("GET", "http://"+e.advertised+"/healthz", nil)

@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/identity"
 )
 
 // waitMax is how long a request waits for news. Proxies give up after a minute.
@@ -147,7 +148,7 @@ func Serve(address string, page http.Handler) (*Server, error) {
 	}
 	key := "/" + rand.Text() + "/"
 	open, end := context.WithCancel(context.Background()) // of requests that wait for news
-	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
+	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
 		BaseContext: func(net.Listener) context.Context { return open },
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if subtle.ConstantTimeCompare([]byte(r.URL.Path), []byte(key)) == 0 {
@@ -160,6 +161,7 @@ func Serve(address string, page http.Handler) (*Server, error) {
 			}
 			page.ServeHTTP(w, r)
 		})}
+	identity.LimitHeaders(server)
 	server.RegisterOnShutdown(end)
 	return &Server{URL: "http://" + l.Addr().String() + key, Close: process.Serve(server, l)}, nil
 }
