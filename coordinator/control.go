@@ -282,8 +282,8 @@ func (c *control) List(ctx context.Context, _ *proto.ListRequest) (*proto.ListRe
 	reply := new(proto.ListReply)
 	_, err := c.look(ctx, func(l *leader) error {
 		now := time.Now()
-		for i := len(l.entries) - 1; i >= 0; i-- {
-			reply.Jobs = append(reply.Jobs, l.status(l.entries[i], now, false))
+		for _, e := range slices.Backward(l.entries) {
+			reply.Jobs = append(reply.Jobs, l.status(e, now, false))
 		}
 		return nil
 	})

@@ -2,7 +2,7 @@ package shard
 
 import (
 	"math"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -143,7 +143,7 @@ func TestCutAgreesWithLocate(t *testing.T) {
 		for _, s := range m.Shards { // the edges are where it can go wrong
 			keys = append(keys, s.Range.Lo, s.Range.Hi)
 		}
-		sort.Slice(keys, func(i, j int) bool { return keys[i] < keys[j] })
+		slices.Sort(keys)
 		b := m.Cut(keys)
 		if len(b) != len(m.Shards)+1 || b[0] != 0 || b[len(b)-1] != len(keys) {
 			t.Fatalf("bounds %v do not span %d keys over %d shards", b, len(keys), len(m.Shards))

@@ -105,7 +105,7 @@ func (a *app) startServer(ctx context.Context, model string, more ...string) (*b
 		return nil, fmt.Errorf("the server did not start: %w", cmp.Or(cmd.Wait(), err))
 	}
 	s := &bench.Served{Stop: stop}
-	for _, fact := range strings.Fields(line) {
+	for fact := range strings.FieldsSeq(line) {
 		name, value, _ := strings.Cut(fact, "=")
 		if to := map[string]*string{"http": &s.HTTP, "grpc": &s.GRPC, "metrics": &s.Metrics}[name]; to != nil {
 			*to = value

@@ -132,7 +132,7 @@ func newTestApp(t *testing.T, c *fakeControl) (a *app, out, errs *lockedBuffer) 
 		interrupts: newInterrupts(t.Context()),
 		dial:       func([]string, *identity.Source, ...grpc.DialOption) (client.API, error) { return c, nil },
 		exportServers: func(_ context.Context, _ client.API, _ *identity.Source, s *proto.JobStatus, _ string, _ func(float64)) (*export.Manifest, error) {
-			return &export.Manifest{Step: s.GetStep(), About: export.About{Name: s.GetJob(), StateHash: s.GetModelHash()}}, nil
+			return &export.Manifest{Step: s.GetStep(), Name: s.GetJob(), StateHash: s.GetModelHash()}, nil
 		},
 		runsDir: func() (string, error) { return kept, nil },
 		now:     func() time.Time { return jobtest.Start },

@@ -36,7 +36,7 @@ func startProcess(t *testing.T, args ...string) *runningProcess {
 		t.Fatalf("%v ended with %d before it was ready:\n%s", args, <-ended, errs.String())
 	}
 	p := &runningProcess{facts: map[string]string{}}
-	for _, f := range strings.Fields(line) {
+	for f := range strings.FieldsSeq(line) {
 		k, v, _ := strings.Cut(f, "=")
 		p.facts[k] = v
 	}

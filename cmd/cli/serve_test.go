@@ -163,7 +163,7 @@ func asJSON(rng *rand.Rand, column, text string) string {
 		return text
 	case column == "tags":
 		var items []string
-		for _, v := range strings.Split(text, "|") {
+		for v := range strings.SplitSeq(text, "|") {
 			items = append(items, asJSON(rng, "", v))
 		}
 		return "[" + strings.Join(items, ",") + "]"

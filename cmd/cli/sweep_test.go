@@ -56,7 +56,7 @@ func TestRunTrainsEverySeedAndTellsTheSpread(t *testing.T) {
 			t.Errorf("no %q in:\n%s", told, out.String())
 		}
 	}
-	for _, line := range strings.Split(out.String(), "\n") {
+	for line := range strings.SplitSeq(out.String(), "\n") {
 		if n := utf8.RuneCountInString(line); n > 80 {
 			t.Errorf("line of %d characters: %s", n, line)
 		}

@@ -234,7 +234,7 @@ func DimsOf(field, table string) (dims []int, ok bool) {
 	if !ok {
 		return nil, false
 	}
-	for _, text := range strings.Split(list, "-") {
+	for text := range strings.SplitSeq(list, "-") {
 		d, err := strconv.Atoi(text)
 		if err != nil {
 			return nil, false

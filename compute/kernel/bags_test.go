@@ -18,7 +18,7 @@ func TestBagsHaveTheBitsOfSingleRows(t *testing.T) {
 	same := func(a, b float32) bool { return math.Float32bits(a) == math.Float32bits(b) }
 	for _, width := range []int{1, 2, 8, 10, 16, 17, 24, 37} {
 		const rows, bags = 40, 50
-		b := Bags{Indexed: Indexed{Values: draw(rows*(width+1) - 1), Stride: width + 1}, Offsets: []int32{3}}
+		b := Bags{Values: draw(rows*(width+1) - 1), Stride: width + 1, Offsets: []int32{3}}
 		for i := range bags {
 			b.Offsets = append(b.Offsets, b.Offsets[i]+r.Int32N(5))
 		}

@@ -203,13 +203,13 @@ func (a *SelfAttention) scale() float32 {
 
 // heads is x [n*Fields, Out] as a matrix [Fields, Out/Heads] per sample and head.
 func (a *SelfAttention) heads(x []float32, transposed bool) gemm.Operand {
-	return gemm.Operand{Data: x, Trans: transposed, Stride: a.Out, Strides: gemm.Strides{Outer: a.Fields * a.Out, Inner: a.Out / a.Heads}}
+	return gemm.Operand{Data: x, Trans: transposed, Stride: a.Out, Outer: a.Fields * a.Out, Inner: a.Out / a.Heads}
 }
 
 // squares is x as a matrix [Fields, Fields] per sample and head.
 func (a *SelfAttention) squares(x []float32, transposed bool) gemm.Operand {
 	size := a.Fields * a.Fields
-	return gemm.Operand{Data: x, Trans: transposed, Stride: a.Fields, Strides: gemm.Strides{Outer: a.Heads * size, Inner: size}}
+	return gemm.Operand{Data: x, Trans: transposed, Stride: a.Fields, Outer: a.Heads * size, Inner: size}
 }
 
 // scores computes for every sample and head the [Fields, Fields] products of

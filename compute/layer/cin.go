@@ -2,6 +2,7 @@ package layer
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/graph"
@@ -153,8 +154,7 @@ func (c *CIN) Backward(p, dp [][]float32, dx, dy []float32) {
 		clear(c.dh[k])
 	}
 	at := width
-	for k := len(c.Units) - 1; k >= 0; k-- {
-		units := c.Units[k]
+	for k, units := range slices.Backward(c.Units) {
 		at -= units
 		g := c.dh[k+1]
 		for r := range c.n * c.Dim { // every d of a sample got the same from the sum

@@ -1,6 +1,8 @@
 package layer
 
 import (
+	"slices"
+
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/kernel"
 )
@@ -50,8 +52,7 @@ func DeferredSums(tasks []func(), parts []*Deferred, threads int) []func() {
 	for _, t := range parts[0].terms {
 		weights += t.in * t.out
 	}
-	for i := len(parts[0].terms) - 1; i >= 0; i-- {
-		t := parts[0].terms[i]
+	for i, t := range slices.Backward(parts[0].terms) {
 		blocks := (threads*t.in*t.out + weights/2) / weights
 		blocks = max(1, min(blocks, t.out/blockOutputs))
 		for b := 0; b < blocks && t.in > 0; b++ {

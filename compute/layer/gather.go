@@ -80,5 +80,5 @@ func Scatter(drows []float32, stride, off int, dout []float32, n, fields, width 
 }
 
 func bags(rows []float32, stride, off int, index, offsets []int32, weights []float32) kernel.Bags {
-	return kernel.Bags{Indexed: kernel.Indexed{Values: rows[min(off, len(rows)):], Stride: stride, Index: index}, Offsets: offsets, Weights: weights}
+	return kernel.Bags{Values: rows[min(off, len(rows)):], Stride: stride, Index: index, Offsets: offsets, Weights: weights}
 }

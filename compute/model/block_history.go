@@ -61,7 +61,7 @@ func buildHistory(b *site) (op, error) {
 	if err != nil {
 		return op{}, err
 	}
-	h, sequence := &history{History: History{Fields: fields, Last: cmp.Or(b.Last, DefaultEvents), Match: -1}}, ports[fields[0]].Sequence
+	h, sequence := &history{Fields: fields, Last: cmp.Or(b.Last, DefaultEvents), Match: -1}, ports[fields[0]].Sequence
 	if sequence == "" || slices.ContainsFunc(fields, func(f int) bool { return ports[f].Sequence != sequence }) {
 		return op{}, errors.New("its fields must all have the same sequence in spec.data.fields")
 	}

@@ -65,7 +65,7 @@ func drawBlock(t *testing.T, r *rand.Rand, kind blockType, earlier []Block) Bloc
 	values := map[string][]string{"fields": {`["0"]`, `["2", "0"]`, `["text"]`, `["price", "text"]`}, "column": {`"context"`}, "hidden": {"[5]", "[4, 3]"},
 		"outputs": {"1", "2", "3"}, "no_bias": {"true"}, "last": {"1", "3"}, "no_softmax": {"true"}, "dropout": {"0.2"}, "layers": {"2"}, "low_rank": {"2"}, "attention_dim": {"4"}, "heads": {"2"},
 		"residual": {"true"}, "scale": {"true"}, "output_dropout": {"0.2"}}
-	for _, setting := range strings.Fields(kind.settings) {
+	for setting := range strings.FieldsSeq(kind.settings) {
 		if v := values[setting]; len(v) > 0 && r.IntN(2) == 0 {
 			if err := json.Unmarshal(fmt.Appendf(nil, `{%q: %s}`, setting, v[r.IntN(len(v))]), &b); err != nil {
 				t.Fatal(err)

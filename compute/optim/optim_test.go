@@ -439,7 +439,7 @@ func TestDefinitionsNameTheirSettings(t *testing.T) {
 		if !slices.ContainsFunc(everyOptimizer, func(c Config) bool { return c.Name == d.name }) {
 			t.Errorf("%s is missing in everyOptimizer, which the tests of this file go through", d.name)
 		}
-		for _, name := range strings.Fields(d.settings) {
+		for name := range strings.FieldsSeq(d.settings) {
 			if settingAt(name) < 0 {
 				t.Errorf("%s has the setting %q, Config does not", d.name, name)
 			}

@@ -97,8 +97,7 @@ func (d *decoder) parse(root *yaml.Node, stored bool) (*Job, Given, error) {
 	j = j.WithDefaults()
 	j = *j.guess()
 	d.checkZeros(&j)
-	var invalid *Faults
-	if errors.As(j.Validate(), &invalid) {
+	if invalid, ok := errors.AsType[*Faults](j.Validate()); ok {
 		for _, f := range invalid.List {
 			d.add(f)
 		}

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"maps"
 	"math"
 
 	"github.com/fathom-train/fathom/compute/embedding"
@@ -64,9 +65,7 @@ var rules = merge(jobRules, dataRules, identityRules, transformRules, rankingRul
 func merge(parts ...map[string]rule) map[string]rule {
 	all := map[string]rule{}
 	for _, part := range parts {
-		for path, r := range part {
-			all[path] = r
-		}
+		maps.Copy(all, part)
 	}
 	return all
 }

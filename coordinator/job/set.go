@@ -41,7 +41,7 @@ func putValue(root *yaml.Node, number int, path string, value *yaml.Node) error 
 	_, known := rules[path]
 	// No value at all is more likely an unset variable of the shell than a wish, and is left to the decoder to refuse.
 	takeOut := known && value.ShortTag() == "!!null" && value.Value != ""
-	for _, step := range strings.Split(path, ".") {
+	for step := range strings.SplitSeq(path, ".") {
 		name, indices, err := splitStep(step)
 		if err != nil {
 			return fmt.Errorf("%s: %w", clip(path), err)

@@ -14,7 +14,7 @@ func TestDaysInATableAndOnAPage(t *testing.T) {
 		part := Part{Name: name, Records: 1000, Quality: &Quality{AUC: auc, LogLoss: 0.4, Samples: 1000}, Calibration: 1.02}
 		return Day{Part: part, LabelRate: new(0.2), Split: "train", Outcome: outcome, Model: "000002"}
 	}
-	days := []Day{{Part: Part{Name: "history.csv"}, Outcome: DayPublished, Model: "000001"}, day("monday.csv", 0.8, DayPublished), day("<tuesday>.csv", 0.5, DayHeldBack)}
+	days := []Day{{Name: "history.csv", Outcome: DayPublished, Model: "000001"}, day("monday.csv", 0.8, DayPublished), day("<tuesday>.csv", 0.5, DayHeldBack)}
 	days[1].Note = "accepted as a lasting change"
 	days[2].Why = "its labels are scrambled"
 	table := strings.Join(strings.Fields(strings.Join(DayLines(days), " ")), " ")
@@ -52,9 +52,9 @@ func TestAMissingCalibrationIsToldOnlyAtTheEnd(t *testing.T) {
 func TestTheHistoryFitsATerminal(t *testing.T) {
 	var days []Day
 	for _, date := range []string{"2026-12-16", "2026-12-17"} {
-		d := Day{Outcome: DayPublished, Model: "000002", Note: "a change"}
-		d.Name = "s3://lake/clicks/dt=" + date + "/part-0.parquet"
-		d.Records = 1_500_000
+		d := Day{Outcome: DayPublished, Model: "000002", Note: "a change",
+			Name:    "s3://lake/clicks/dt=" + date + "/part-0.parquet",
+			Records: 1_500_000}
 		days = append(days, d)
 	}
 	lines := NarrowDayLines(days)

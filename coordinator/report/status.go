@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
@@ -173,9 +174,9 @@ func Fraction(s *proto.JobStatus) float64 {
 // LatestScore returns the newest score of the split, or nil.
 func LatestScore(s *proto.JobStatus, split string) *proto.Score {
 	scores := s.GetScores()
-	for i := len(scores) - 1; i >= 0; i-- {
-		if scores[i].GetSplit() == split {
-			return scores[i]
+	for _, score := range slices.Backward(scores) {
+		if score.GetSplit() == split {
+			return score
 		}
 	}
 	return nil

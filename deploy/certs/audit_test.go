@@ -22,7 +22,7 @@ import (
 // trail is what an audit trail says, line by line.
 func trail(t *testing.T, text string) (lines []map[string]any) {
 	t.Helper()
-	for _, l := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
+	for l := range strings.SplitSeq(strings.TrimSuffix(text, "\n"), "\n") {
 		var one map[string]any
 		if err := json.Unmarshal([]byte(l), &one); err != nil {
 			t.Fatalf("%q: %v", l, err)

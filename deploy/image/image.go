@@ -68,7 +68,7 @@ func Write(dir, tag string, binaries []string) (digest string, err error) {
 			return "", fmt.Errorf("image of %s: %w", path, err)
 		}
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{
-			Add: described{image}, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: arch}}})
+			Add: described{image}, Platform: &v1.Platform{OS: "linux", Architecture: arch}})
 	}
 	oci := filepath.Join(dir, "oci")
 	if err := os.RemoveAll(oci); err != nil {

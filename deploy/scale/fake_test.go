@@ -51,7 +51,7 @@ type fakeServer struct {
 func newFake(t *testing.T, n int32) (*fakeServer, *Kubernetes) {
 	t.Helper()
 	f := &fakeServer{t: t, role: renderedRole(t), version: 1, pods: map[string]*corev1.Pod{}}
-	f.job = batchv1.Job{TypeMeta: metav1.TypeMeta{APIVersion: "batch/v1", Kind: "Job"}, ObjectMeta: metav1.ObjectMeta{Name: testJob, Namespace: testNamespace, UID: "1234"}}
+	f.job = batchv1.Job{APIVersion: "batch/v1", Kind: "Job", Name: testJob, Namespace: testNamespace, UID: "1234"}
 	completions := n
 	f.job.Spec.Parallelism, f.job.Spec.Completions = &n, &completions
 	f.reconcile(time.Now().Add(-time.Hour))
@@ -72,7 +72,7 @@ func renderedRole(t *testing.T) rbacv1.Role {
 		t.Fatal(err)
 	}
 	var role rbacv1.Role
-	for _, document := range strings.Split(string(text), "---\n") {
+	for document := range strings.SplitSeq(string(text), "---\n") {
 		if strings.Contains(document, "\nkind: Role\n") {
 			if err := yaml.UnmarshalStrict([]byte(document), &role); err != nil {
 				t.Fatal(err)
@@ -101,10 +101,10 @@ func (f *fakeServer) reconcile(since time.Time) {
 		switch wanted := i < int(*f.job.Spec.Parallelism); {
 		case wanted && f.pods[name] == nil:
 			start := metav1.NewTime(since)
-			f.pods[name] = &corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
-				ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: testNamespace, Labels: map[string]string{batchv1.JobNameLabel: testJob},
-					Annotations: map[string]string{batchv1.JobCompletionIndexAnnotation: fmt.Sprint(i)}},
-				Status: corev1.PodStatus{Phase: corev1.PodRunning, StartTime: &start}}
+			f.pods[name] = &corev1.Pod{APIVersion: "v1", Kind: "Pod",
+				Name: name, Namespace: testNamespace, Labels: map[string]string{batchv1.JobNameLabel: testJob},
+				Annotations: map[string]string{batchv1.JobCompletionIndexAnnotation: fmt.Sprint(i)},
+				Status:      corev1.PodStatus{Phase: corev1.PodRunning, StartTime: &start}}
 		case !wanted:
 			delete(f.pods, name)
 		}
@@ -121,7 +121,7 @@ func (f *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	const inJobs, inPods = "/apis/batch/v1/namespaces/" + testNamespace + "/jobs/", "/api/v1/namespaces/" + testNamespace + "/pods"
 	name := r.URL.Path[strings.LastIndex(r.URL.Path, "/")+1:]
 	refuse := func(code int32, reason metav1.StatusReason) {
-		reply(w, int(code), metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: "Failure", Code: code, Reason: reason, Message: r.Method + " " + r.URL.Path})
+		reply(w, int(code), metav1.Status{APIVersion: "v1", Kind: "Status", Status: "Failure", Code: code, Reason: reason, Message: r.Method + " " + r.URL.Path})
 	}
 	switch {
 	case r.Method == "GET" && r.URL.Path == inJobs+name && f.allowed("get", "batch", "jobs", name):
@@ -144,7 +144,7 @@ func (f *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.evicted = append(f.evicted, e.Name)
 		delete(f.pods, e.Name)
 		f.reconcile(time.Now())
-		reply(w, 201, metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: "Success"})
+		reply(w, 201, metav1.Status{APIVersion: "v1", Kind: "Status", Status: "Success"})
 	case r.Method == "POST" && name == "events" && f.allowed("create", "", "events", ""):
 		var e corev1.Event
 		f.decode(body, &e)
@@ -196,7 +196,7 @@ func (f *fakeServer) list(w http.ResponseWriter, r *http.Request) {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	l := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}
+	l := corev1.PodList{APIVersion: "v1", Kind: "PodList"}
 	for _, name := range names {
 		if name <= r.URL.Query().Get("continue") {
 			continue

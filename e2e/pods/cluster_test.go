@@ -66,7 +66,7 @@ func newPodCluster(t *testing.T, job string, flags ...string) *podCluster {
 	c.gate = hold.New(t, c.mkdir("workers", "gate"))
 	flags = append([]string{"manifest", job, "--image", "registry.example/fathom:v1"}, flags...)
 	text, _ := process.CLI(t, 0, flags...)
-	for _, document := range strings.Split(text, "---\n") {
+	for document := range strings.SplitSeq(text, "---\n") {
 		var head struct {
 			Kind string `json:"kind"`
 		}

@@ -201,9 +201,7 @@ func (c *cluster) start(n *node) {
 		return
 	}
 	n.proc = p
-	c.ghosts.Add(1)
-	go func() {
-		defer c.ghosts.Done()
+	c.ghosts.Go(func() {
 		defer close(p.done)
 		if err := run(ctx); err != nil && ctx.Err() == nil {
 			c.log.Info("process ends by itself", "node", n.name, "error", err)
@@ -213,7 +211,7 @@ func (c *cluster) start(n *node) {
 				c.start(n)
 			})
 		}
-	}()
+	})
 }
 
 // component builds what the node's process runs.

@@ -38,7 +38,7 @@ type scenario struct {
 
 func typical() scenario {
 	return scenario{Workers: 64, Servers: 32, Shards: 32, Records: 4_200_000_000, Jitter: 0.1, Slowest: 1, Shrink: 16, Steps: 6,
-		Machines: job.Machines{Cores: 16, Link: 1.15e9, Disk: 500e6, RoundTrip: 0.2e-3}}
+		Cores: 16, Link: 1.15e9, Disk: 500e6, RoundTrip: 0.2e-3}
 }
 
 // stepTime is the outcome of a scenario, for steps of the job's full batch.
@@ -166,7 +166,7 @@ func TestTimedStepsAreThoseOfRealProcesses(t *testing.T) {
 		{8, 3, 512, 128, 1, 3.39}, {8, 3, 512, 128, 0, 4.14}, {8, 3, 4096, 32, 1, 3.78},
 	} {
 		got := scenario{Workers: c.workers, Servers: 4, Shards: 4, Records: 1 << 20, Slowest: 1, Shrink: 1, Steps: 16,
-			Machines: job.Machines{Cores: 1, Link: 1e6 * 1448 / 1514, Disk: 100e6, RoundTrip: 0.2e-3},
+			Cores: 1, Link: 1e6 * 1448 / 1514, Disk: 100e6, RoundTrip: 0.2e-3,
 			Set: fmt.Sprintf("train.lanes=%d cluster.replicas=%d train.batch_size=%d model.hidden=[%d] train.pipeline_depth=%d",
 				c.workers, c.replicas, c.batch, c.hidden, c.depth)}.run(t)
 		t.Logf("%+v: simulated %.2f s, estimated %.2f s", c, got.Simulated, got.Estimated)

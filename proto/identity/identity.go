@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -39,12 +40,7 @@ func Roles() []Role {
 
 // Valid reports whether r is one of Roles.
 func (r Role) Valid() bool {
-	for _, role := range Roles() {
-		if r == role {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(Roles(), r)
 }
 
 // authority is the first part of every identity, for all clusters.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -93,10 +94,8 @@ func check(state tls.ConnectionState, cluster string, roles []Role) error {
 	if peer.Cluster != cluster {
 		return fmt.Errorf("the certificate is of cluster %s, this is %s", peer.Cluster, cluster)
 	}
-	for _, r := range roles {
-		if peer.Role == r {
-			return nil
-		}
+	if slices.Contains(roles, peer.Role) {
+		return nil
 	}
 	if len(roles) == 0 {
 		return nil
@@ -226,8 +225,8 @@ func (h handshaken) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthIn
 		return nil, nil, errors.New("identity: a connection without TLS")
 	}
 	return conn, credentials.TLSInfo{
-		State:          secured.ConnectionState(),
-		CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity},
+		State:         secured.ConnectionState(),
+		SecurityLevel: credentials.PrivacyAndIntegrity,
 	}, nil
 }
 

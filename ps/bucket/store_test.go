@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -120,9 +121,7 @@ func breakOff(n int, then func(*http.Request)) fault {
 	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		whole := httptest.NewRecorder()
 		next.ServeHTTP(whole, r)
-		for name, v := range whole.Header() {
-			w.Header()[name] = v
-		}
+		maps.Copy(w.Header(), whole.Header())
 		w.WriteHeader(whole.Code)
 		w.Write(whole.Body.Next(n))
 		http.NewResponseController(w).Flush()

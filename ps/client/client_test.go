@@ -155,8 +155,7 @@ func (s *server) Pull(ctx context.Context, f *proto.Frame) (*proto.Frame, error)
 		return nil, err
 	}
 	body, _, err := s.local.pull(ctx, s.place(req.Shard), &request{body: f.GetBody()})
-	var gone *GoneError
-	if errors.As(err, &gone) {
+	if gone, ok := errors.AsType[*GoneError](err); ok {
 		return nil, refuse(codes.FailedPrecondition, &proto.Refusal{Reason: proto.Reason_REASON_VERSION_GONE, Version: gone.Version})
 	}
 	return &proto.Frame{Body: body}, err

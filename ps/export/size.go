@@ -40,7 +40,7 @@ func (m *Manifest) WithRows(rows []int64) (*Manifest, error) {
 
 // measure returns where the record batches of a file end, and its size without an index.
 func measure(s table.Schema, precision string, rows int64) (end, size int64, err error) {
-	w, err := writeTableTo(&summed{counted: counted{to: io.Discard}}, s, precision)
+	w, err := writeTableTo(&summed{to: io.Discard}, s, precision)
 	row := make([]float32, s.Width())
 	for k := int64(0); k < rows && err == nil; k++ {
 		err = w.add(shard.Key(k), row)

@@ -6,7 +6,6 @@ import (
 	"math"
 	"math/bits"
 	"slices"
-	"sort"
 
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/compute/random"
@@ -298,7 +297,7 @@ func everything(s Schema) *wire.PullRequest {
 		for j := range shard.Key(40) {
 			keys = append(keys, j*(math.MaxUint64/39), j+1000)
 		}
-		sort.Slice(keys, func(a, b int) bool { return keys[a] < keys[b] })
+		slices.Sort(keys)
 		// Not all ascending: a request may name keys in any order.
 		keys[3], keys[70] = keys[70], keys[3]
 		req.Tables = append(req.Tables, wire.TableKeys{Table: t.ID, Keys: keys})

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/ps/wire"
@@ -108,8 +109,8 @@ func (m *model) lookup(version uint64, images []*image, req *wire.PullRequest, d
 	for _, id := range req.Dense {
 		i := m.tensorIndex(id)
 		from := m.dense[i].weights()
-		for v := len(images) - 1; v >= 0; v-- {
-			if old := images[v].dense[i]; len(old) > 0 {
+		for _, image := range slices.Backward(images) {
+			if old := image.dense[i]; len(old) > 0 {
 				from = old
 			}
 		}
@@ -150,7 +151,7 @@ func (m *model) lookupKeys(version uint64, images []*image, scoring bool, i int,
 		m.overlayLazy(dst, keys, images, i, step)
 		return
 	}
-	for v := len(images) - 1; v >= 0; v-- {
-		images[v].tables[i].overlay(dst, keys, t.width)
+	for _, image := range slices.Backward(images) {
+		image.tables[i].overlay(dst, keys, t.width)
 	}
 }

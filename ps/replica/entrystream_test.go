@@ -19,8 +19,8 @@ import (
 
 func messageWithEntries() *raft.AppendEntriesRequest {
 	return &raft.AppendEntriesRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("ps-0"), Addr: []byte("host:1")},
-		Term:      7, PrevLogEntry: 11, PrevLogTerm: 6, LeaderCommitIndex: 10,
+		ProtocolVersion: 3, ID: []byte("ps-0"), Addr: []byte("host:1"),
+		Term: 7, PrevLogEntry: 11, PrevLogTerm: 6, LeaderCommitIndex: 10,
 		Entries: []*raft.Log{
 			{Index: 12, Term: 7, Type: raft.LogNoop},
 			{Index: 13, Term: 7, Type: raft.LogCommand, Data: bytes.Repeat([]byte("odd"), 3333), AppendedAt: time.Unix(5, 6)},
@@ -48,7 +48,7 @@ func TestMessagesComeBackFromAStream(t *testing.T) {
 		}
 	}
 	for _, failed := range []error{nil, errors.New("no room")} {
-		want := &raft.AppendEntriesResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: 3}, Term: 8, LastLog: 9, Success: failed == nil, NoRetryBackoff: true}
+		want := &raft.AppendEntriesResponse{ProtocolVersion: 3, Term: 8, LastLog: 9, Success: failed == nil, NoRetryBackoff: true}
 		got := new(raft.AppendEntriesResponse)
 		err := readAnswer(bytes.NewReader(appendAnswer(nil, want, failed)), got)
 		if !cmp.Equal(want, got) || (err == nil) != (failed == nil) || err != nil && err.Error() != failed.Error() {

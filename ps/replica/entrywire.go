@@ -143,8 +143,8 @@ func parseHead(b []byte) (q *raft.AppendEntriesRequest, sizes []uint32, err erro
 	c := cutter{rest: b}
 	c.fixed(&m)
 	q = &raft.AppendEntriesRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersion(m.Protocol), ID: c.bytes(m.ID), Addr: c.bytes(m.Address)},
-		Term:      m.Term, PrevLogEntry: m.PrevEntry, PrevLogTerm: m.PrevTerm, LeaderCommitIndex: m.Committed,
+		ProtocolVersion: raft.ProtocolVersion(m.Protocol), ID: c.bytes(m.ID), Addr: c.bytes(m.Address),
+		Term: m.Term, PrevLogEntry: m.PrevEntry, PrevLogTerm: m.PrevTerm, LeaderCommitIndex: m.Committed,
 	}
 	total := uint64(0)
 	for range m.Entries {
@@ -195,8 +195,8 @@ func readAnswer(r io.Reader, a *raft.AppendEntriesResponse) error {
 		return fmt.Errorf("answer with an error of %d bytes", h.Error)
 	}
 	*a = raft.AppendEntriesResponse{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersion(h.Protocol)},
-		Term:      h.Term, LastLog: h.LastLog, Success: h.Success, NoRetryBackoff: h.NoRetryWait,
+		ProtocolVersion: raft.ProtocolVersion(h.Protocol),
+		Term:            h.Term, LastLog: h.LastLog, Success: h.Success, NoRetryBackoff: h.NoRetryWait,
 	}
 	if h.Error == 0 {
 		return nil

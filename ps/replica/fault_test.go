@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -227,8 +228,8 @@ func TestDiskThatFailsWhileRaftStartsTakesTheReplicaOutOfService(t *testing.T) {
 		asked.Go(func() {
 			addr := []byte(c.members[1].Address)
 			q := raft.AppendEntriesRequest{
-				RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(c.members[1].ID()), Addr: addr},
-				Term:      99,
+				ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(c.members[1].ID()), Addr: addr,
+				Term: 99,
 			}
 			// The replica may be gone before it answers.
 			_ = c.inmem[1].AppendEntries(raft.ServerID(c.members[0].ID()), raft.ServerAddress(c.members[0].Address), &q, new(raft.AppendEntriesResponse))
@@ -338,8 +339,8 @@ func TestTornEndOfTheLogIsFound(t *testing.T) {
 	c.close(0)
 	files, _ := filepath.Glob(filepath.Join(c.dirs[0], "wal", "*.wal"))
 	// The last segment in use loses its end, as if it had never been synced.
-	for i := len(files) - 1; i >= 0; i-- {
-		b, err := os.ReadFile(files[i])
+	for _, file := range slices.Backward(files) {
+		b, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -348,7 +349,7 @@ func TestTornEndOfTheLogIsFound(t *testing.T) {
 			continue
 		}
 		clear(b[used-400:])
-		if err := os.WriteFile(files[i], b, 0o600); err != nil {
+		if err := os.WriteFile(file, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		break

@@ -175,13 +175,11 @@ func (m *Mux) accept() {
 			conn.Close()
 			continue
 		}
-		m.wg.Add(1)
-		go func() {
-			defer m.wg.Done()
+		m.wg.Go(func() {
 			if !m.greet(conn) {
 				conn.Close()
 			}
-		}()
+		})
 	}
 }
 

@@ -23,7 +23,7 @@ func (c *cluster) sendSnapshot(leader, to int) (index uint64) {
 	defer r.Close()
 	id, addr := raft.ServerID(c.members[leader].ID()), []byte(c.members[leader].Address)
 	req := raft.InstallSnapshotRequest{
-		RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: addr},
+		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: addr,
 		SnapshotVersion: meta.Version, Term: g.raft.CurrentTerm(), Leader: addr,
 		LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: meta.Size,
 		Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: meta.ConfigurationIndex,
@@ -47,8 +47,8 @@ func (c *cluster) sendEntries(leader, to int, after uint64) {
 	}
 	for after < last {
 		req := raft.AppendEntriesRequest{
-			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: addr},
-			Term:      g.raft.CurrentTerm(), LeaderCommitIndex: g.raft.CommitIndex(), PrevLogEntry: after,
+			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: addr,
+			Term: g.raft.CurrentTerm(), LeaderCommitIndex: g.raft.CommitIndex(), PrevLogEntry: after,
 		}
 		for i := after; i <= min(after+8, last); i++ {
 			var l raft.Log

@@ -19,8 +19,8 @@ func (t *Table) replays() bool { return t.lazy && t.blocks == nil }
 
 // factor returns that of a step.
 func (t *Table) factor(step uint64) float32 {
-	for i := len(t.factors) - 1; i >= 0; i-- {
-		if f := t.factors[i]; f.From <= step {
+	for _, f := range slices.Backward(t.factors) {
+		if f.From <= step {
 			return f.Rate
 		}
 	}

@@ -35,12 +35,12 @@ spec: {data: {format: csv, train: [a.csv], fields: [{name: user}]}, model: {name
 		{files: "changes.json", hint: "apply them first"},
 	} {
 		dir := t.TempDir()
-		for _, name := range strings.Fields(c.models) {
+		for name := range strings.FieldsSeq(c.models) {
 			if _, err := untrained.Write(t.Context(), filepath.Join(dir, name), j, func(func(*dataset.Batch) bool) {}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		for _, name := range strings.Fields(c.files) {
+		for name := range strings.FieldsSeq(c.files) {
 			if err := os.WriteFile(filepath.Join(dir, name), j.JSON(), 0o600); err != nil {
 				t.Fatal(err)
 			}

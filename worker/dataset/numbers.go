@@ -70,8 +70,8 @@ type numberSummary struct {
 }
 
 func newNumberSummary(s *schema.Schema) *numberSummary {
-	return &numberSummary{schema: s, numberFacts: numberFacts{Moments: make([]derive.Moments, 2*len(s.Tasks)+len(s.Dense)),
-		Classes: make([]derive.Sums, len(s.Tasks)), Labels: slices.Repeat([]derive.Histogram{{Limit: histogramMin}}, len(s.Tasks))}}
+	return &numberSummary{schema: s, Moments: make([]derive.Moments, 2*len(s.Tasks)+len(s.Dense)),
+		Classes: make([]derive.Sums, len(s.Tasks)), Labels: slices.Repeat([]derive.Histogram{{Limit: histogramMin}}, len(s.Tasks))}
 }
 
 // present yields the rows that have a number in a column of a block's matrix, and the numbers.

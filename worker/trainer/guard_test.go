@@ -49,8 +49,7 @@ spec:
 	before := c.hash()
 	err = c.trainer(t).Train(context.Background(), []int{0, 1}, c.steps(), nil)
 	// The steps before may be trained, the one at fault may not.
-	var numerical *trainer.NumericalError
-	if errors.As(err, &numerical) {
+	if numerical, ok := errors.AsType[*trainer.NumericalError](err); ok {
 		for i, s := range c.states {
 			if v, _ := s.Version(); v >= numerical.Step {
 				t.Errorf("shard %d has applied step %d, which was refused", i, v)
@@ -71,8 +70,7 @@ func TestAbsurdValueIsNamedWithFieldFileAndLine(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := extreme(t, c.model, c.value)
-			var numerical *trainer.NumericalError
-			if !errors.As(err, &numerical) {
+			if _, ok := errors.AsType[*trainer.NumericalError](err); !ok {
 				t.Fatalf("training ended with %v", err)
 			}
 			for _, want := range []string{"step ", " lane ", c.want, `field "price"`, "train.csv:40"} {

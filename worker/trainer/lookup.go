@@ -92,7 +92,7 @@ func (m *Unknown) Look(b *dataset.Batch, to *Lookup) error {
 	to.fields = grow(to.fields, len(m.fields))
 	for i := range to.fields {
 		f := &to.fields[i]
-		*f = fieldLookup{Values: Values{Keys: f.Keys[:0], Only: f.Only[:0]}}
+		*f = fieldLookup{Keys: f.Keys[:0], Only: f.Only[:0]}
 	}
 	for i := range columns {
 		c := &columns[i]

@@ -2,6 +2,7 @@ package trainer
 
 import (
 	"context"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
@@ -30,9 +31,9 @@ func (e *everyWidth) forwardBackward(ctx context.Context, s *slot) error {
 	widths = widths[len(widths)-e.sampler.Open(s.step, len(widths)):]
 	share := 1 / float32(len(widths))
 	e.prepare(s)
-	for i := len(widths) - 1; i >= 0; i-- {
+	for i, width := range slices.Backward(widths) {
 		for f := range e.uniform {
-			e.uniform[f] = widths[i]
+			e.uniform[f] = width
 		}
 		copy(t.input[p.column], e.input)
 		supernet.MaskFields(t.input[p.column], s.data.N, p.dim, e.uniform)

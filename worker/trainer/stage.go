@@ -1,5 +1,7 @@
 package trainer
 
+import "slices"
+
 // stage stands between the rows of a slot and the model. Plain training has none: searches
 // add them, and so does what they have found.
 type stage interface {
@@ -26,12 +28,12 @@ func (t *Trainer) gather(s *slot, train bool) {
 // scatter is the backward pass of gather: it adds the gradients of the model's input to
 // those of the slot's rows.
 func (t *Trainer) scatter(s *slot) {
-	for i := len(t.ofInput) - 1; i >= 0; i-- {
-		t.ofInput[i].gradient(s, t.dInput)
+	for _, v := range slices.Backward(t.ofInput) {
+		v.gradient(s, t.dInput)
 	}
 	t.restGradients()
 	t.scatterRows(s)
-	for i := len(t.ofRows) - 1; i >= 0; i-- {
-		t.ofRows[i].gradient(s, nil)
+	for _, v := range slices.Backward(t.ofRows) {
+		v.gradient(s, nil)
 	}
 }

@@ -2,6 +2,7 @@ package graphtest
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/graph"
@@ -11,9 +12,7 @@ import (
 // that cannot be run.
 func (f *File) Run(inputs map[string]Tensor) map[string]Tensor {
 	values := map[graph.Value]Tensor{}
-	for name, t := range f.tensors {
-		values[name] = t
-	}
+	maps.Copy(values, f.tensors)
 	for _, in := range f.Inputs {
 		t, ok := inputs[string(in.Name)]
 		if !ok || len(t.Shape) != len(in.Dims) {

@@ -33,7 +33,7 @@ func judgedFollower(t *testing.T) (*Manager, *fakeHistorian) {
 		t.Fatal(err)
 	}
 	h := new(fakeHistorian)
-	return &Manager{Config: Config{Log: slog.New(slog.DiscardHandler)}, optional: optional{historian: h}, follower: f}, h
+	return &Manager{Log: slog.New(slog.DiscardHandler), historian: h, follower: f}, h
 }
 
 func TestOnlyAnOutageOfTheHistoryHoldsAVerdictUp(t *testing.T) {

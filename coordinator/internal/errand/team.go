@@ -118,7 +118,7 @@ func subject(task frontier.Task) frontier.Task {
 	if task.Method == "" {
 		return frontier.Task{Pass: task.Pass}
 	}
-	return frontier.Task{Candidate: frontier.Candidate{Method: frontier.Supernet, Cuts: task.Cuts}}
+	return frontier.Task{Method: frontier.Supernet, Cuts: task.Cuts}
 }
 
 // assign begins as many tasks as workers are idle.

@@ -58,7 +58,7 @@ func newSlowTeam(t *testing.T, names ...string) (*Team, *slowWorkers) {
 }
 
 func pointOf(cuts string, loss float64) frontier.Task {
-	return frontier.Task{Candidate: frontier.Candidate{Method: frontier.Supernet, Cuts: cuts, TableLoss: loss}}
+	return frontier.Task{Method: frontier.Supernet, Cuts: cuts, TableLoss: loss}
 }
 
 // secondsFor has some tasks done while others are expected, and returns how long that has taken.

@@ -120,7 +120,7 @@ func measuredDays(v *report.Verdict, matured []report.FileStats) (days []report.
 		complete = slices.IndexFunc(v.Files, func(s report.FileStats) bool { return s.Name == last.Name })
 	}
 	for i, s := range v.Files {
-		d := report.Day{Part: report.Part{Name: s.Name, Records: uint64(s.Records)}, Time: timeOf(s), Files: uint64(max(1, s.Files))}
+		d := report.Day{Name: s.Name, Records: uint64(s.Records), Time: timeOf(s), Files: uint64(max(1, s.Files))}
 		if i < complete || s.Time != 0 && s.Time < last.Time {
 			setLabels(&d, s)
 		} else {
@@ -131,7 +131,7 @@ func measuredDays(v *report.Verdict, matured []report.FileStats) (days []report.
 	for _, failure := range v.Failures {
 		known := slices.ContainsFunc(days, func(d report.Day) bool { return d.Name == failure.File })
 		if failure.Check == gate.Unreadable && failure.File != "" && !known {
-			days = append(days, report.Day{Part: report.Part{Name: failure.File}, Files: 1})
+			days = append(days, report.Day{Name: failure.File, Files: 1})
 		}
 	}
 	return days
@@ -205,7 +205,7 @@ func unmeasuredDays(j *continuous.Judged) (days []report.Day) {
 
 // wholeLink is one day for all files of a link.
 func wholeLink(l chain.Link) report.Day {
-	d := report.Day{Part: report.Part{Name: l.Job}, Files: uint64(l.Count())}
+	d := report.Day{Name: l.Job, Files: uint64(l.Count())}
 	if len(l.Files) > 0 {
 		d.Name = gate.Name(l.Files[0].Name)
 	}

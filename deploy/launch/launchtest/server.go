@@ -355,7 +355,7 @@ func (s *Server) list(w http.ResponseWriter, q request) {
 // selects reports whether an object has all the labels, given as a=b,c!=d.
 func selects(selector string, o Object) bool {
 	labels := nested(o, "metadata", "labels")
-	for _, one := range strings.Split(selector, ",") {
+	for one := range strings.SplitSeq(selector, ",") {
 		key, value, _ := strings.Cut(one, "=")
 		key, not := strings.CutSuffix(key, "!")
 		if key != "" && (labels[key] == value) == not {

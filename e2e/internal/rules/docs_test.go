@@ -61,7 +61,7 @@ func TestEveryFaultHasATest(t *testing.T) {
 			}
 			if filepath.Base(path) == "named_test.go" {
 				if m := faultOfName.FindStringSubmatch(line); m != nil {
-					for _, id := range strings.Fields(m[1]) {
+					for id := range strings.FieldsSeq(m[1]) {
 						shown[id] = true
 					}
 				}

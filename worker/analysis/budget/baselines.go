@@ -87,7 +87,7 @@ func Baselines(ctx context.Context, r *report.Result, trained string) (all []Bas
 		t, missing := termsOf(m, r)
 		if r.Budget == nil { // else the report has the full model already
 			own := m.Job.Spec.Embedding.Precision
-			all = append(all, Baseline{Suffix: FullWidth, Name: "full width", Embedding: embedding.Spec{Tables: embedding.PerField, Precision: own}, terms: terms{precision: own}})
+			all = append(all, Baseline{Suffix: FullWidth, Name: "full width", Embedding: embedding.Spec{Tables: embedding.PerField, Precision: own}, precision: own})
 		}
 		all = append(all, t.baselines(missing)...)
 		return nil

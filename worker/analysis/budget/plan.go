@@ -106,7 +106,7 @@ func (p *plan) addKeys(price float64, kept keptRows, unknown float64, forms []fl
 
 // emptyPlan keeps no rows, so that every value reads the fallback.
 func emptyPlan(fallback []float32) *plan {
-	p := &plan{Codebook: export.Codebook{KeyBits: 1}, bits: float64(headerBits + 16*len(fallback))}
+	p := &plan{KeyBits: 1, bits: float64(headerBits + 16*len(fallback))}
 	for _, x := range fallback {
 		p.Fallback = append(p.Fallback, significant(x, bf16Bits))
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -196,9 +197,7 @@ func (s *sampler) open(ctx context.Context) (*full, error) {
 	}
 	keys, values := make([][]shard.Key, len(s.wanted)), make([][]float32, len(s.wanted))
 	err := s.pass(ctx).each(ctx, func(r rangeSample) error {
-		for id, weights := range r.Dense {
-			dense[id] = weights
-		}
+		maps.Copy(dense, r.Dense)
 		forEachTable(len(summaries), func(table int) {
 			of := summaries[table]
 			of.merge(r.Summaries[table]) // later ranges have greater keys, so they displace none

@@ -143,7 +143,7 @@ func (g *Segments) Worst(ctx context.Context, labelled uint64) (worst []report.S
 	for i, s := range g.fields {
 		name := g.Unknown.Fields()[i].Name
 		if large(&s.unknown) {
-			list = append(list, found{Segment: report.Segment{Field: name, Value: "(unknown values)", Group: report.GroupOf(&s.unknown)}})
+			list = append(list, found{Field: name, Value: "(unknown values)", Group: report.GroupOf(&s.unknown)})
 		}
 		numbers := first(len(s.values))
 		slices.SortFunc(numbers, func(a, b int) int {

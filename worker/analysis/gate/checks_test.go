@@ -13,8 +13,8 @@ import (
 
 // day returns the statistics of an ordinary file after some changes.
 func day(changes ...func(*measured)) *measured {
-	m := &measured{files: []string{"day"}, independent: map[string]float64{"user": 500}, FileStats: report.FileStats{Name: "day", Records: 10000, LabelRate: 0.3,
-		Missing: map[string]float64{"user": 0.1}, Unknown: map[string]float64{"user": 0.1}, Cardinality: map[string]float64{"user": 500}, AUC: new(0.8)}}
+	m := &measured{files: []string{"day"}, independent: map[string]float64{"user": 500}, Name: "day", Records: 10000, LabelRate: 0.3,
+		Missing: map[string]float64{"user": 0.1}, Unknown: map[string]float64{"user": 0.1}, Cardinality: map[string]float64{"user": 500}, AUC: new(0.8)}
 	for _, change := range changes {
 		change(m)
 	}

@@ -93,7 +93,7 @@ type examination struct {
 }
 
 func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, error) {
-	e := &examination{Candidate: c, checks: checks{Gate: c.Job.Spec.Gate.Filled(), verdict: &report.Verdict{}, retrieval: c.Job.Spec.Data.Retrieval() != nil}}
+	e := &examination{Candidate: c, Gate: c.Job.Spec.Gate.Filled(), verdict: &report.Verdict{}, retrieval: c.Job.Spec.Data.Retrieval() != nil}
 	if c.Job.Spec.Data.Events != nil {
 		if err := e.openLog(ctx); err != nil {
 			return nil, err

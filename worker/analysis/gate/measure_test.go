@@ -45,7 +45,7 @@ func TestCountsAndDigestOfAFile(t *testing.T) {
 
 // A day without positives has no AUC, but the mean prediction still tells the level of the model.
 func TestScoresOfADayWithOneLabel(t *testing.T) {
-	m := measured{FileStats: report.FileStats{Records: 2}}
+	m := measured{Records: 2}
 	m.setScores(newScored(new(job.Job).Head(), []float32{0.25, 0.75}, []float32{0, 0}, nil))
 	if _, err := json.Marshal(m.FileStats); err != nil {
 		t.Fatal(err)

@@ -54,7 +54,7 @@ func TestTheNumberOfRecordsGoesByDays(t *testing.T) {
 
 // walked judges some days after a usual one, and names those that fail. The damaged ones have an exclamation mark.
 func walked(firstJob bool, days ...func(*measured)) string {
-	e := &examination{checks: checks{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}}
+	e := &examination{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}
 	e.Followed = firstJob
 	e.history.add(day(func(m *measured) { m.Digest = "usual" }).FileStats)
 	w := &walk{examination: e, selected: ofNewPeriods(false), reference: &e.history}
@@ -121,7 +121,7 @@ func TestALastingChangeIsAcceptedAndNoBrokenDay(t *testing.T) {
 }
 
 func TestSmallerDaysOfALastingChangeBecomeTheReferenceForLateLabels(t *testing.T) {
-	e := &examination{checks: checks{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}}
+	e := &examination{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}
 	changed := func(name string) *measured {
 		return day(rate(0.15), records(3000), func(m *measured) { m.Name, m.Digest = name, name })
 	}
@@ -151,7 +151,7 @@ func TestADayWithoutPositivesDropsNoCorrection(t *testing.T) {
 }
 
 func TestALastingChangeOfTheLabelIsNotedWithItsTimeAndRates(t *testing.T) {
-	e := &examination{checks: checks{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}}
+	e := &examination{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}
 	// The first day after the change is not accepted with the others. It must not be adjusted as if it had the earlier rate.
 	days := []*measured{day(hours(24, 48), rate(0.05)), day(hours(48, 72), rate(0.125)), day(hours(72, 96), rate(0.125)), day(hours(96, 120), rate(0.125))}
 	recent := history{files: e.judgeMatured(days, []report.FileStats{day(hours(0, 24), rate(0.25)).FileStats}, false)}

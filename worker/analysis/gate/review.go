@@ -38,7 +38,7 @@ func Review(ctx context.Context, request []byte, checkpoint, root string, elsewh
 		if err != nil {
 			return nil, err
 		}
-		e := &examination{checks: checks{Gate: r.Gate.Filled(), verdict: &report.Verdict{}}}
+		e := &examination{Gate: r.Gate.Filled(), verdict: &report.Verdict{}}
 		e.Elsewhere = elsewhere
 		err = e.withModel(ctx, checkpoint, func(current *model) error {
 			j := *current.Job

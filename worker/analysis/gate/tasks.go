@@ -47,7 +47,7 @@ func (h history) only(task string, metric func(report.TaskStats) *float64) (own 
 // only returns a file as a job with one task's label would have counted it.
 func only(task string, f report.FileStats) *measured {
 	t := f.Task(task)
-	return &measured{FileStats: report.FileStats{Name: f.Name, Failed: f.Failed, Records: t.Labels, LabelRate: t.LabelRate, LabelRateSize: t.LabelRateSize}}
+	return &measured{Name: f.Name, Failed: f.Failed, Records: t.Labels, LabelRate: t.LabelRate, LabelRateSize: t.LabelRateSize}
 }
 
 // labels checks how the labels of a file are distributed.

@@ -248,7 +248,7 @@ func TestASampleWithoutTheTailFailsOnlyAWreckedModel(t *testing.T) {
 		prediction float32
 		want       string
 	}{{1, 2, "model_log_loss"}, {10, 2, ""}, {10, 20, "model_log_loss"}} {
-		recent := report.TaskStats{Task: "y", Labels: 4000, Numbers: &report.NumberStats{Estimate: report.Estimate{Deviation: c.deviation}}}
+		recent := report.TaskStats{Task: "y", Labels: 4000, Numbers: &report.NumberStats{Deviation: c.deviation}}
 		gate := checks{Gate: new(job.Gate).Filled(), verdict: &report.Verdict{}}
 		if gate.models(always(1), always(c.prediction), "test", history{files: []report.FileStats{{Tasks: []report.TaskStats{recent}}}}); failures(gate) != c.want {
 			t.Errorf("%+v fails %q", c, failures(gate))

@@ -15,7 +15,7 @@ func TestEachSourceGetsItsItemsIntoTheList(t *testing.T) {
 	// The log has a to e. The catalog has lost e, and gained n. Only c points where the user's vector does.
 	const catalog = "abcdn"
 	item := func(id string, total, recent float32, near ...events.Neighbor) events.Item {
-		return events.Item{ID: id, Popularity: events.Popularity{Total: total, Recent: recent}, Neighbors: near}
+		return events.Item{ID: id, Total: total, Recent: recent, Neighbors: near}
 	}
 	counted := events.Counted{Items: []events.Item{
 		item("a", 90, 1, events.Neighbor{Item: 3, Share: 0.6}, events.Neighbor{Item: 4, Share: 0.4}),

@@ -229,9 +229,9 @@ func (a *asking) replay(ctx context.Context, all []question) error {
 // questionOf also returns the events of the history that the model reads.
 func (a *asking) questionOf(held events.Query, weights []float32) (q question, read []events.Event) {
 	task, item, hidden := a.job.Spec.Data.Retrieval(), held.Choice[0].Item, map[int]bool{}
-	q = question{user: held.User, choice: held.Choice, right: a.Place(item), weight: events.Heaviest(held.Choice, weights), kind: report.FirstTime}
-	// Items without earlier events are misses: the catalog may list them only because they are about to be chosen.
-	q.Query = Query{K: task.K, Seen: task.Repeats, Unseen: true, Among: a.chosen, Allows: func(place int) bool { return !hidden[place] }}
+	q = question{user: held.User, choice: held.Choice, right: a.Place(item), weight: events.Heaviest(held.Choice, weights), kind: report.FirstTime,
+		// Items without earlier events are misses: the catalog may list them only because they are about to be chosen.
+		Query: Query{K: task.K, Seen: task.Repeats, Unseen: true, Among: a.chosen, Allows: func(place int) bool { return !hidden[place] }}}
 	for _, e := range held.Choice {
 		q.actions = append(q.actions, a.counts.Actions[e.Action])
 	}

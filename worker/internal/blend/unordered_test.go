@@ -12,7 +12,7 @@ import (
 func TestWithoutATimeTheOrderOfAHistoryDoesNotCount(t *testing.T) {
 	const catalog = "abcd"
 	item := func(id string, near ...events.Neighbor) events.Item {
-		return events.Item{ID: id, Popularity: events.Popularity{Total: 9}, Neighbors: near}
+		return events.Item{ID: id, Total: 9, Neighbors: near}
 	}
 	counted := events.Counted{Span: &events.Span{From: -1 << 60}, Items: []events.Item{
 		item("a", events.Neighbor{Item: 2, Share: 0.5}), item("b", events.Neighbor{Item: 3, Share: 0.45}), item("c"), item("d"),

@@ -306,7 +306,7 @@ func TestBadLogs(t *testing.T) {
 
 func FuzzFiles(f *testing.F) {
 	var counts bytes.Buffer
-	must(0, (&Counted{[]string{""}, []Item{{ID: "a", Popularity: Popularity{Total: 1}, Neighbors: []Neighbor{{0, 0.5}}, Companions: []Neighbor{{0, 0.25}}}}, &Span{1, 2}}).write(&counts))
+	must(0, (&Counted{[]string{""}, []Item{{ID: "a", Total: 1, Neighbors: []Neighbor{{0, 0.5}}, Companions: []Neighbor{{0, 0.25}}}}, &Span{1, 2}}).write(&counts))
 	f.Add(counts.Bytes(), appendUser(nil, 7, []Event{{Time: -5}, {Time: 9, Newest: true}}))
 	f.Fuzz(func(t *testing.T, counts, file []byte) {
 		c, err := parseCounts(counts)

@@ -257,7 +257,7 @@ func (w *piece) writeUsers(ctx context.Context) error {
 	}
 	// Every model is the result of a training. One record without an item or a history has no negatives, and so teaches nothing.
 	return w.writeRecords(ctx, recordsOf(job.SplitNewest, 0), 0, func(yield func(choice, []Event) bool) {
-		yield(choice{Event: Event{Item: noItem}, weight: 1}, nil)
+		yield(choice{Item: noItem, weight: 1}, nil)
 	})
 }
 

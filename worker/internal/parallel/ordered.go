@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/fathom-train/fathom/compute/gemm"
@@ -110,7 +111,7 @@ func (r *run[P]) canStart() bool {
 
 // readyStage returns the last idle stage for which a piece waits, or -1.
 func (r *run[P]) readyStage() int {
-	for stage := len(r.Stages) - 1; stage >= 0; stage-- {
+	for stage := range slices.Backward(r.Stages) {
 		if !r.busy[stage] && r.next[stage+1] < min(r.end, r.next[stage]) {
 			return stage
 		}

@@ -93,7 +93,7 @@ func TestMedianAndRates(t *testing.T) {
 		t.Error("a median of what is not known")
 	}
 	var out bytes.Buffer
-	b := &bencher{Options: Options{JSON: true, Out: &out}, kind: "k"}
+	b := &bencher{JSON: true, Out: &out, kind: "k"}
 	all := []repeat{{work: 10, wall: 2, cpu: 1, others: 0.5}, {work: 10, wall: 5, cpu: 2, others: 0.5}}
 	for _, c := range []benchCase{{name: "rate", threads: 1, unit: "x/s", work: 1}, {name: "time", threads: 1, unit: "ns/x", work: 1, perItem: true}} {
 		if err := b.report(c, all); err != nil {

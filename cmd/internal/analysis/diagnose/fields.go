@@ -80,7 +80,7 @@ func Inform(ctx context.Context, r *probe.Records, fields []job.Field) (*Informa
 	known := newEvidence(labels)
 	left := make([]*candidate, 0, len(fields))
 	for i, f := range fields {
-		left = append(left, &candidate{FieldInformation: FieldInformation{Name: f.Name}, column: columnOf(r, i, f), tied: tied(fields, f), unused: f.Unused})
+		left = append(left, &candidate{Name: f.Name, column: columnOf(r, i, f), tied: tied(fields, f), unused: f.Unused})
 	}
 	each(left, func(c *candidate) {
 		c.term, c.Adds, c.Error = known.best(c.column)

@@ -7,7 +7,7 @@ import (
 
 func TestFormulasAreEscapedOrToldOf(t *testing.T) {
 	values := []string{"a=b", "-5", "+1.5e3", "-", "", "=1+1", "@SUM(A1)", "-2+3", "\t=A1", "+A1"}
-	escaped := Predictions{Options: Options{Formulas: Formulas{Escape: true}}}
+	escaped := Predictions{Formulas: Formulas{Escape: true}}
 	if got, want := string(appendCSV(nil, escaped.Formulas.cells(values))), "a=b,-5,+1.5e3,-,,'=1+1,'@SUM(A1),'-2+3,'\t=A1,'+A1"; got != want || escaped.Formulas.Warning() != "" {
 		t.Errorf("%q, want %q and no warning", got, want)
 	}

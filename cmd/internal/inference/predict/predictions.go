@@ -106,7 +106,7 @@ func New(ctx context.Context, models *artifact.Models, d job.Data, split string,
 	if p.met, err = newUnknown(models.Members[0]); err != nil {
 		return nil, errors.Join(err, data.Close())
 	}
-	p.evaluation = explain.Evaluation{Head: p.head, Segments: explain.Segments{Data: d, Split: split, Unknown: p.met}}
+	p.evaluation = explain.Evaluation{Head: p.head, Data: d, Split: split, Unknown: p.met}
 	return p, nil
 }
 

@@ -10,7 +10,7 @@ import (
 // TestWebPagesCannotAskALocalServer, while one behind a proxy answers whatever the proxy passes on.
 func TestWebPagesCannotAskALocalServer(t *testing.T) {
 	s := clicks(t)
-	proxied, local := s.routes(), (&Server{Config: Config{Local: true}, models: s.models, metrics: s.metrics}).routes()
+	proxied, local := s.routes(), (&Server{Local: true, models: s.models, metrics: s.metrics}).routes()
 	for _, c := range []struct {
 		host, origin, site string
 		want               int

@@ -155,7 +155,7 @@ func (l *requestLog) add(name string, r *engine.Request) {
 // addList takes a list that was drawn.
 func (l *requestLog) addList(name string, s *shown) {
 	if len(s.items) > 0 {
-		l.offer(logged{folder: name + shownSuffix, bytes: s.bytes(), Answered: dataset.Answered{Records: len(s.items), Time: s.time}, shown: s})
+		l.offer(logged{folder: name + shownSuffix, bytes: s.bytes(), Records: len(s.items), Time: s.time, shown: s})
 	}
 }
 

@@ -91,7 +91,7 @@ func TestTheLogWaitsForItsBucket(t *testing.T) {
 		}
 		defer l.close()
 		l.uploads.to = &missingOnce{Bucket: l.uploads.to}
-		l.addList("shop", &shown{layout: layout{userColumn: "user", catalog: []string{"item"}}, time: time.Now(), items: []shownItem{{cells: []string{"p1"}}}})
+		l.addList("shop", &shown{userColumn: "user", catalog: []string{"item"}, time: time.Now(), items: []shownItem{{cells: []string{"p1"}}}})
 		time.Sleep(5 * time.Second) // virtual
 		if err := os.Remove(obstacle); err != nil {
 			t.Fatal(err)

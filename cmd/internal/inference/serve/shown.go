@@ -62,7 +62,7 @@ func (l *listing) shown(hits []engine.Hit) *shown {
 	m := l.request.Model()
 	c := l.request.Catalog()
 	s := &shown{
-		layout:  layout{userColumn: l.split.column, catalog: c.Columns, findings: c.FindingColumns()},
+		userColumn: l.split.column, catalog: c.Columns, findings: c.FindingColumns(),
 		time:    l.request.Stages.Begun,
 		request: l.answer.ID,
 		version: m.Version,
@@ -81,9 +81,7 @@ func (l *listing) shown(hits []engine.Hit) *shown {
 		s.read = append(s.read, l.ranker.UserColumns(c)...)
 		events = max(events, l.ranker.EventsRead())
 	}
-	for column, text := range l.nested {
-		s.members[column] = text
-	}
+	maps.Copy(s.members, l.nested)
 	if u := l.logUser; u != nil {
 		s.user = u.ID
 		s.history = u.History()

@@ -56,7 +56,7 @@ func TestPoolsAreReadAndTheirMemoryIsPlanned(t *testing.T) {
 		t.Fatal(err)
 	}
 	plan := func(pools ...string) (manifest.Options, error) {
-		f := planner{Launch: job.Launch{Pool: pools}}
+		f := planner{Pool: pools}
 		err := f.planPools(j)
 		return f.o, err
 	}

@@ -83,8 +83,8 @@ func (b *Board) watchNext(ctx context.Context, c Coordinator) error {
 	}
 	b.forget(jobs)
 	var active *proto.JobStatus
-	for i := len(jobs) - 1; i >= 0; i-- { // oldest first
-		if s := jobs[i]; client.Ended(s.GetPhase()) || active != nil {
+	for _, s := range slices.Backward(jobs) { // oldest first
+		if client.Ended(s.GetPhase()) || active != nil {
 			b.list(s)
 		} else {
 			active = s

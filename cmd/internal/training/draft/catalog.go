@@ -75,7 +75,7 @@ func (d *Draft) checkCatalog(ctx context.Context) error {
 
 // findItemFields makes the fields of the item's tower, its id first. Their columns are typed like those of a table without labels.
 func (d *Draft) findItemFields(ctx context.Context, logged *column, types map[string]string) (err error) {
-	id, columns := field{Field: job.Field{Name: d.data.Events.Item}}, []*column(nil)
+	id, columns := field{Name: d.data.Events.Item}, []*column(nil)
 	if len(d.data.Catalog) > 0 {
 		if columns, id.of, err = d.catalogColumns(ctx, logged); err != nil {
 			return fmt.Errorf("--catalog: %w", err)

@@ -230,7 +230,7 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 			continue
 		}
 		if d.clock == dataset.PartitionTime && slices.Contains(t.TimeParts, c.name) && o.Types[c.name] == "" {
-			d.fields = append(d.fields, field{Field: job.Field{Name: c.name}, of: c}.leave("it is a part of %s", d.clock))
+			d.fields = append(d.fields, field{Name: c.name, of: c}.leave("it is a part of %s", d.clock))
 			continue
 		}
 		fields, err := d.fieldsOf(c, o.Types[c.name], s)
@@ -243,7 +243,7 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 		d.fields = append(d.fields, fields...)
 	}
 	for _, c := range t.Unusable {
-		d.fields = append(d.fields, field{Field: job.Field{Name: c.Name}}.leave("%s", c.Why))
+		d.fields = append(d.fields, field{Name: c.Name}.leave("%s", c.Why))
 	}
 	return nil
 }

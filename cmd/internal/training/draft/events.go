@@ -252,10 +252,10 @@ func (d *Draft) writeEvents(w *writer) {
 	w.line(2, "# "+d.repeatsRemark()+".")
 	w.line(2, fmt.Sprintf("tasks: [{name: next, type: retrieval, item: %s, repeats: %t}]", list(item), d.repeats >= repeatsMin))
 	d.writeDense(w)
-	all := Draft{fields: append(slices.Clone(d.fields), field{Field: job.Field{Name: job.HistoryItems, Sequence: "history", Share: item[0]}, why: "the user's earlier items"})}
+	all := Draft{fields: append(slices.Clone(d.fields), field{Name: job.HistoryItems, Sequence: "history", Share: item[0], why: "the user's earlier items"})}
 	all.fields[0].MinCount, all.fields[0].why = 3, "rare and new items share one embedding"
 	if d.data.Events.Action != "" && d.outcome == nil {
-		all.fields = append(all.fields, field{Field: job.Field{Name: job.HistoryActions, Sequence: "history"}, why: "what the user did with them"})
+		all.fields = append(all.fields, field{Name: job.HistoryActions, Sequence: "history", why: "what the user did with them"})
 	}
 	all.writeFields(w)
 	w.line(1, "model: {name: two_tower, history_length: 20, dropout: 0.2}")

@@ -110,7 +110,7 @@ func (d *Draft) freeName(like string) string {
 
 // fieldsOf decides what becomes of a column. kind is what the user has said, or empty.
 func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
-	f := field{Field: job.Field{Name: c.name}, of: c, given: kind != ""}
+	f := field{Name: c.name, of: c, given: kind != ""}
 	different := len(c.counts)
 	switch {
 	case kind == typeDrop:
@@ -147,7 +147,7 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 	case !c.numeric():
 		f = c.textField(f)
 		if (f.Separator != "" || f.Type == typeText) && c.nearlyAll(inBrackets) {
-			f = field{Field: job.Field{Name: c.name}, of: c}.leave("its values, such as %.40q, are in brackets, but are no lists or objects that can be read", c.values()[0])
+			f = field{Name: c.name, of: c}.leave("its values, such as %.40q, are in brackets, but are no lists or objects that can be read", c.values()[0])
 			d.warn("%s is left out, because %s; write them as JSON, or as columns", quote(c.name), f.why)
 		}
 		d.checkText(c)
@@ -283,7 +283,7 @@ func (c *column) separator() string {
 				continue
 			}
 			with++
-			for _, v := range strings.Split(t, s) {
+			for v := range strings.SplitSeq(t, s) {
 				items[strings.TrimSpace(v)] = true
 				split++
 			}

@@ -24,7 +24,7 @@ func (c *column) asGrades(why string) *label {
 
 // groupField decides whether the column of the groups is a feature too. dropUnknown leaves it out if its values do not recur.
 func (d *Draft) groupField(c *column, s *sample) field {
-	f := field{Field: job.Field{Name: c.name}, of: c}
+	f := field{Name: c.name, of: c}
 	const remedy = "%s; --type %s=categorical keeps it"
 	switch {
 	case c.ofAnswer():

@@ -41,7 +41,7 @@ func (d *Draft) followRetrieval() {
 	}
 	for i, f := range d.fields {
 		if found && !f.left && !f.given && (f.Name == job.HistoryItems || f.Name == job.HistoryActions) {
-			d.fields[i] = field{Field: job.Field{Name: f.Name}, of: f.of}.leave("the retrieval model has read it; --type %s=categorical keeps it", f.Name)
+			d.fields[i] = field{Name: f.Name, of: f.of}.leave("the retrieval model has read it; --type %s=categorical keeps it", f.Name)
 		}
 	}
 }

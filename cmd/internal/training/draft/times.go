@@ -137,7 +137,7 @@ func (d *Draft) timeFields(f field, s *sample) (all []field) {
 			willRecur := p.part == "hour" && d.isCycleOfFollower(f.of, p.part)
 			recurs := days >= p.days || willRecur
 			if recurs && slices.ContainsFunc(times, func(t time.Time) bool { return dataset.TimePart(p.part, t) != first }) {
-				part := field{Field: job.Field{Column: f.Name, Part: p.part, TimeFormat: format}, of: f.of, why: fmt.Sprintf("it recurs in the %.0f days of the data", days)}
+				part := field{Column: f.Name, Part: p.part, TimeFormat: format, of: f.of, why: fmt.Sprintf("it recurs in the %.0f days of the data", days)}
 				if f.given || s.dependsOn(s.categories(part)) {
 					part.Name = d.freeName(f.Name + "_" + p.part)
 					all = append(all, part)
@@ -253,7 +253,7 @@ func (d *Draft) markClock(clock *column) {
 		d.fields[i].Clock, d.fields[i].why = true, d.fields[i].why+"; "+why
 		return
 	}
-	f := field{Field: job.Field{Name: clock.name, Clock: true, Unused: true}, of: clock}.asNumber()
+	f := field{Name: clock.name, Clock: true, Unused: true, of: clock}.asNumber()
 	if f.why = "no feature, but " + why; i >= 0 && d.fields[i].left {
 		d.fields[i] = f
 		return

@@ -45,7 +45,7 @@ func typed(t *testing.T, tables Tables, o Options) map[string]string {
 
 func wantKinds(t *testing.T, got map[string]string, want string) {
 	t.Helper()
-	for _, pair := range strings.Fields(want) {
+	for pair := range strings.FieldsSeq(want) {
 		if name, kind, _ := strings.Cut(pair, "="); got[name] != kind {
 			t.Errorf("%s is %q, want %s", name, got[name], kind)
 		}
@@ -109,7 +109,7 @@ func TestLabelsAreFoundOrListed(t *testing.T) {
 	} {
 		var names []string
 		var values [][]string
-		for _, column := range strings.Fields(c.columns) {
+		for column := range strings.FieldsSeq(c.columns) {
 			name, list, _ := strings.Cut(column, "=")
 			names, values = append(names, name), append(values, strings.Split(list, ","))
 		}
@@ -147,7 +147,7 @@ func TestTypesThatCannotBe(t *testing.T) {
 
 func TestSplitsAreFoundByName(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for _, f := range strings.Fields("a/README.md a/train.csv a/valid.csv a/test.csv b/train/0.csv b/val/0.csv c/1.csv c/latest.csv") {
+	for f := range strings.FieldsSeq("a/README.md a/train.csv a/valid.csv a/test.csv b/train/0.csv b/val/0.csv c/1.csv c/latest.csv") {
 		if err := os.MkdirAll(filepath.Dir(f), 0o700); err != nil {
 			t.Fatal(err)
 		}

@@ -63,7 +63,7 @@ func Replay(names []string, read Read) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &state{Table: Table{Version: version, Files: map[string]File{}, Removed: map[string]bool{}}}
+	s := &state{Version: version, Files: map[string]File{}, Removed: map[string]bool{}}
 	apply := func(names []string) error {
 		for _, name := range names {
 			use := s.checkpoint

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -98,9 +99,7 @@ func (c *Catalog) send(ctx context.Context, address string) (*http.Response, err
 
 // authorize gives a request its headers, and then a signature or a token.
 func (c *Catalog) authorize(r *http.Request, renew bool) (err error) {
-	for name, values := range c.login.headers {
-		r.Header[name] = values
-	}
+	maps.Copy(r.Header, c.login.headers)
 	token := c.login.token
 	switch {
 	case c.login.service != "":
@@ -162,8 +161,6 @@ type withHeaders http.Header
 // RoundTrip implements http.RoundTripper.
 func (headers withHeaders) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
-	for name, values := range headers {
-		r.Header[name] = values
-	}
+	maps.Copy(r.Header, headers)
 	return http.DefaultTransport.RoundTrip(r)
 }

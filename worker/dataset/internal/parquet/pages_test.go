@@ -306,8 +306,8 @@ func TestCompressedPagesMarkedAsPlain(t *testing.T) {
 	t.Parallel()
 	want := plain[int64](1, 2, 3, 4, 5)
 	packed := packLZ4(want)
-	h := pageHeader{PageHeader: format.PageHeader{Type: format.DataPageV2, UncompressedPageSize: int32(len(want)),
-		DataPageHeaderV2: thrift.New(format.DataPageHeaderV2{NumValues: 5, IsCompressed: thrift.New(false)})}}
+	h := pageHeader{Type: format.DataPageV2, UncompressedPageSize: int32(len(want)),
+		DataPageHeaderV2: thrift.New(format.DataPageHeaderV2{NumValues: 5, IsCompressed: thrift.New(false)})}
 	for _, body := range [][]byte{packed, want} {
 		var p page
 		if err := p.open(&leaf{kind: kindInt, width: 8}, &h, &chunk{codec: format.Lz4Raw}, body, new(scratch)); err != nil || !bytes.Equal(p.data, want) {

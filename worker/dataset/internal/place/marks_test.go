@@ -43,7 +43,7 @@ func TestOnlyCommittedFilesCount(t *testing.T) {
 		"uniform/_delta_log/00000000000000000000.json":               log,
 		"uniform/_delta_log/00000000000000000000.checkpoint.parquet": "",
 	}
-	for _, name := range strings.Fields(`sink/day=1/expired.csv sink/day=1/c.csv sink/day=1/crashed.csv gap/a.csv begun/a.csv
+	for name := range strings.FieldsSeq(`sink/day=1/expired.csv sink/day=1/c.csv sink/day=1/crashed.csv gap/a.csv begun/a.csv
 		dbio/p-tid-1-old.csv dbio/p-tid-2-new.csv dbio/p-tid-2-retried.csv dbio/p-tid-3-open.csv dbio/p-tid-4-copied.csv
 		uniform/a.parquet uniform/metadata/v1.metadata.json uniform/metadata/snap-1.avro
 		hashed/metadata/00001-a.metadata.json hashed/data/0110/11/day=1/a.parquet

@@ -41,7 +41,7 @@ type Dense struct {
 func (s *Schema) addTasks(d job.Data, read func(column string) int) (err error) {
 	for _, of := range d.Tasks {
 		of = of.WithDefaults()
-		t := Task{Field: Field{Name: of.Name, Column: of.Column, Hash: shard.NewHasher(of.Name), ValuesMax: 1, Numeric: len(of.Classes) == 0},
+		t := Task{Name: of.Name, Column: of.Column, Hash: shard.NewHasher(of.Name), ValuesMax: 1, Numeric: len(of.Classes) == 0,
 			Lacking: of.Column == "" || slices.Contains(d.Lacking, of.Column), Binary: of.Type == model.Binary || of.Type == model.Retrieval, Unsigned: of.Loss != model.Squared,
 			Given: slices.IndexFunc(s.Tasks, func(t Task) bool { return t.Name == of.Given }), Classes: map[shard.Key]int{}}
 		if t.Normal = s.Normal; s.Normal != nil && len(of.Classes) > 0 {

@@ -30,8 +30,7 @@ func Open(f File, d job.Data, s *schema.Schema) (Source, error) {
 
 // withFolderHint adds to a fault of a file that it was only found in a folder, if it was.
 func withFolderHint(f File, d job.Data, err error) error {
-	var bad *fault.InputError
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*fault.InputError](err); ok {
 		bad.Msg += FolderHint(f, d)
 	}
 	return err

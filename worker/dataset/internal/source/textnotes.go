@@ -60,7 +60,7 @@ func (s *syntax) swallows(record []byte) bool {
 	if columns < 2 {
 		return false // a comma in a sentence says nothing
 	}
-	for _, line := range bytes.Split(record, []byte{'\n'}) {
+	for line := range bytes.SplitSeq(record, []byte{'\n'}) {
 		if bytes.Count(line, []byte{s.delim}) == columns {
 			return true
 		}
