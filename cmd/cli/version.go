@@ -9,8 +9,8 @@ import (
 	"github.com/fathom-train/fathom/proto/version"
 )
 
-// release is the number that docs/upgrading.md has for this source. Between releases, it is that of the next one with "-dev".
-const release = "0.9-dev"
+// release is the number that CHANGELOG.md has for this source. Between releases, it is that of the next one with "-dev".
+const release = "0.10-dev"
 
 func (a *app) newVersion() *cobra.Command {
 	var (

@@ -688,7 +688,7 @@ func selectors(t *testing.T, file string, wanted map[string][]string) []use {
 
 // topLevel is everything that may lie in the root of the repository.
 var topLevel = []string{
-	"go.mod", "go.sum", "README.md", "CONTRIBUTING.md", "SECURITY.md", "LICENSE", "Makefile",
+	"go.mod", "go.sum", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "LICENSE", "Makefile",
 	"cmd", "ps", "worker", "coordinator", "shard", "proto", "compute", "deploy", "e2e", "docs",
 }
 
