@@ -15,7 +15,7 @@ func TestHelpListsEveryFlagOnceAndTheCommonOnesFirst(t *testing.T) {
 		help := cmd.UsageString()
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 			known[f.Name] = true
-			lines := regexp.MustCompile(`(?m)^  (-., |    )--`+f.Name+` `).FindAllString(help, -1)
+			lines := regexp.MustCompile(`(?m)^  (-., |    )--`+f.Name+`(\[=true\|false\])? `).FindAllString(help, -1)
 			if !f.Hidden && len(lines) != 1 {
 				t.Errorf("the help of %s lists --%s %d times", cmd.Name(), f.Name, len(lines))
 			}
