@@ -60,6 +60,7 @@ func TestWhoMayAskAServer(t *testing.T) {
 	}{
 		{"client", issue("ours", identity.Client), "predict 200, ready 200, back 403, infer OK"},
 		{"viewer", issue("ours", identity.Viewer), "predict 200, ready 200, back 403, infer OK"},
+		{"submitter", issue("ours", identity.Submitter), "predict 200, ready 200, back 403, infer OK"},
 		{"admin", issue("ours", identity.Admin), "predict 200, ready 200, back 409, infer OK"}, // there is no model before
 		{"worker", issue("ours", identity.Worker), "predict 403, ready 200, back 403, infer PermissionDenied"},
 		{"nobody", "", "predict 401, ready 200, back 401, infer Unavailable"},

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/fathom-train/fathom/e2e/process"
 )
 
 // place is a folder of models, of which the link newest names one.
@@ -97,9 +99,8 @@ func TestModelsChangeUnderLoad(t *testing.T) {
 			t.Errorf("%s: model %s has answered: %v", name, hash, err)
 		}
 	}
-	if _, err := s.post("/v1/models/clicks/back", nil, new(any)); err != nil {
-		t.Fatal(err)
-	}
+	process.CLI(t, 0, "store", "back", p.dir, "3")
+	process.CLI(t, 0, "store", "back", p.dir, "2")
 	answers("the first model answers again", first)
 
 	close(stop)

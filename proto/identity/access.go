@@ -37,6 +37,9 @@ var (
 // registers them itself.
 const tritonCalls = "/inference.GRPCInferenceService/"
 
+// Rollback is the path at which an inference server withdraws a model.
+const Rollback = "/v1/models/{model}/back"
+
 // Rules lists every method of every service; one that is not listed is refused
 // to everybody. Paths of the HTTP endpoint are listed like methods.
 var Rules = map[string]Rule{
@@ -80,6 +83,7 @@ var Rules = map[string]Rule{
 	tritonCalls + "RepositoryIndex":  {Roles: askers},
 
 	"/v1/events": {Roles: []Role{Tracker, Admin}},
+	Rollback:     {Roles: admins, Audited: true},
 
 	"/metrics": {Roles: people},
 	"/logs":    {Roles: people},

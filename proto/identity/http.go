@@ -45,7 +45,7 @@ func (s *Source) handler(next http.Handler, method func(*http.Request) string, o
 		}
 		if !Allowed(method(r), who.Role) {
 			s.audit.call(r.URL.Path, who, time.Now(), nil, nil, true, status.Error(codes.PermissionDenied, ""))
-			http.Error(w, fmt.Sprintf("%s may not read %s", who, r.URL.Path), http.StatusForbidden)
+			http.Error(w, fmt.Sprintf("%s may not use %s", who, r.URL.Path), http.StatusForbidden)
 			return
 		}
 		if s.audit == nil || !Rules[method(r)].Audited {

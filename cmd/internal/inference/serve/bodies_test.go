@@ -114,7 +114,7 @@ func TestErrorsAreJSON(t *testing.T) {
 		"/v1/models/clicks":             {404, "ask for scores at"},
 		"/v1/models/other:predict":      {404, "name one of clicks"},
 		"/v1/models/clicks:predict":     {200, ""},
-		"/v1/models/clicks/back":        {409, "has had no other one"},
+		"/v1/models/clicks/back":        {403, "fathom store back"},
 		"/v2/models/clicks/infer?x=%zz": {400, "no inputs"},
 	} {
 		code, text := posted(s, path, `{"signature_name": "serving_default", "instances": [{"user": 17}]}`)

@@ -233,17 +233,6 @@ func TestBackToTheModelBefore(t *testing.T) {
 	place := t.TempDir()
 	publish(t, place, "1", 1, 0.1)
 	m, url := following(t, place)
-	back := func(want int) {
-		t.Helper()
-		r, err := http.Post(url+"/v1/models/clicks/back", "", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Body.Close()
-		if r.StatusCode != want {
-			t.Fatalf("status %d, want %d", r.StatusCode, want)
-		}
-	}
 	answers := func(want string) {
 		t.Helper()
 		m.look(t.Context(), time.Now())
@@ -251,10 +240,14 @@ func TestBackToTheModelBefore(t *testing.T) {
 			t.Fatalf("step %s answers, want %s: %+v", step, want, m.status())
 		}
 	}
-	back(http.StatusConflict) // there is none
+	if err := m.back(t.Context(), ""); err == nil || !strings.Contains(err.Error(), "has had no other one") {
+		t.Fatalf("a rollback of the first model: %v", err)
+	}
 	publish(t, place, "2", 2, 0.2)
 	answers("2")
-	back(http.StatusOK)
+	if err := m.back(t.Context(), ""); err != nil {
+		t.Fatal(err)
+	}
 	answers("1")
 	if err := os.Rename(place, place+".away"); err != nil {
 		t.Fatal(err)

@@ -36,9 +36,7 @@ func (s *Server) routes() http.Handler {
 	s.openInference(mux)
 	s.tritonRoutes(mux)
 	all := http.NewServeMux()
-	// The roles that may cancel a job may also roll back.
-	back := s.Identity.HandlerAs(http.HandlerFunc(s.back), proto.Control_Cancel_FullMethodName)
-	all.Handle("POST /v1/models/{model}/back", http.NewCrossOriginProtection().Handler(back))
+	s.rollbackRoute(all)
 	const events = "/v1/events"
 	all.Handle("POST "+events, http.NewCrossOriginProtection().Handler(s.Identity.HandlerAs(http.HandlerFunc(s.takeEvents), events)))
 	all.Handle("/", s.Identity.HandlerAs(mux, proto.GRPCInferenceService_ModelInfer_FullMethodName, "/v2/health/live", "/v2/health/ready"))

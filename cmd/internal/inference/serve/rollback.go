@@ -8,8 +8,23 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps/export"
 )
+
+var errUnknownCaller = errors.New("a rollback needs an admin's certificate, and this server has no --credentials to check one: " +
+	"withdraw the model with fathom store back STORE")
+
+// rollbackRoute lets only admins roll back. A rollback changes the store for all servers, so a server without TLS, which cannot tell
+// who asks, refuses everybody.
+func (s *Server) rollbackRoute(mux *http.ServeMux) {
+	back := s.back
+	if s.Identity == nil {
+		back = func(w http.ResponseWriter, _ *http.Request) { fail(w, failure{http.StatusForbidden, errUnknownCaller}) }
+	}
+	admitted := s.Identity.HandlerAs(http.HandlerFunc(back), identity.Rollback)
+	mux.Handle("POST "+identity.Rollback, http.NewCrossOriginProtection().Handler(admitted))
+}
 
 // back answers POST /v1/models/{model}/back. With ?from=VERSION it acts only if that is the current version, so that
 // the request can be repeated safely.

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -52,11 +53,26 @@ func answers(t *testing.T, s *Server, want string) ModelStatus {
 	return got
 }
 
+// goBack asks for a rollback as a caller whose certificate has been accepted.
 func goBack(t *testing.T, s *Server, query string, want int) {
 	t.Helper()
-	if code, text := posted(s, "/v1/models/clicks/back"+query, ""); code != want {
-		t.Fatalf("back%s: %d %s, want %d", query, code, text, want)
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodPost, "/v1/models/clicks/back"+query, nil)
+	r.SetPathValue("model", "clicks")
+	s.back(w, r)
+	if w.Code != want {
+		t.Fatalf("back%s: %d %s, want %d", query, w.Code, w.Body, want)
 	}
+}
+
+func TestNobodyRollsBackWithoutACertificate(t *testing.T) {
+	place := storeOf(t, 2)
+	s := replica(t, place)
+	if code, text := posted(s, "/v1/models/clicks/back", ""); code != http.StatusForbidden {
+		t.Errorf("%d %s, want 403", code, text)
+	}
+	answers(t, s, "2")
+	answers(t, replica(t, place), "2")
 }
 
 func damage(t *testing.T, place, file string) {
