@@ -103,11 +103,6 @@ func (a *app) embed(ctx context.Context, f *predictFlags, field, tower, since, a
 	}
 	defer func() { err = errors.Join(err, done()) }()
 	v.Formulas.Escape = f.escapeFormulas
-	defer func() {
-		if warning := v.Formulas.Warning(); warning != "" && err == nil {
-			fmt.Fprintln(a.err, warning)
-		}
-	}()
 	if align != "" {
 		if err := a.align(ctx, v, f.model, align); err != nil {
 			return err

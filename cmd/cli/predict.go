@@ -82,7 +82,7 @@ see docs/scaling.md. The outputs of parts 0 to N-1 have all records, in their or
 }
 
 func (f *predictFlags) addEscapeFormulas(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.escapeFormulas, "escape-formulas", false, "in CSV, put an apostrophe before values that a spreadsheet would run as formulas, such as =1+1")
+	cmd.Flags().BoolVar(&f.escapeFormulas, "escape-formulas", false, "in CSV, put an apostrophe before all values that begin like a formula, such as =1+1, and not only before those that call something")
 }
 
 // formatByName takes the output's format from the ending of its file, where that names one.

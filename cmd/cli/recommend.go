@@ -168,7 +168,7 @@ func (a *app) retrieve(ctx context.Context, f *predictFlags, write func(context.
 	if err := errors.Join(err, done(err)); err != nil {
 		return err
 	}
-	fmt.Fprintln(a.err, strings.TrimSpace(fmt.Sprintf("%s: %s records\n%s", r.Model.Name, show.Grouped(r.Records), r.Formulas.Warning())))
+	fmt.Fprintf(a.err, "%s: %s records\n", r.Model.Name, show.Grouped(r.Records))
 	if r.Strangers > 0 {
 		fmt.Fprintf(a.err, "%s of them got popular items, because the model knows neither their id nor an item of their history\n", show.Grouped(r.Strangers))
 	}

@@ -1,59 +1,33 @@
 package predict
 
 import (
-	"fmt"
 	"strings"
 
-	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// Formulas watches the values that are copied into a CSV file for those that a spreadsheet would run.
+// Formulas keeps a spreadsheet from running the values that are copied into a CSV file. An apostrophe before a value makes it text.
+// A formula that can call a function, a program or another file always gets one.
 type Formulas struct {
-	// Escape puts an apostrophe before them, which makes spreadsheets take them as text.
+	// Escape adds the apostrophe to harmless formulas too. Ids such as @ann look like those, and a join needs them unchanged.
 	Escape bool
-	count  uint64
-	first  string
 }
 
 // cell returns what is written for a value.
-func (f *Formulas) cell(value string) string {
-	if !isFormula(value) {
-		return value
-	}
-	if f.Escape {
+func (f Formulas) cell(value string) string {
+	if isFormula(value) && (f.Escape || strings.ContainsAny(value, "(|!")) {
 		return "'" + value
-	}
-	if f.count++; f.count == 1 {
-		f.first = strings.Clone(value)
 	}
 	return value
 }
 
 // cells is cell for a record.
-func (f *Formulas) cells(values []string) []string {
+func (f Formulas) cells(values []string) []string {
 	all := make([]string, len(values))
 	for i, v := range values {
 		all[i] = f.cell(v)
 	}
 	return all
-}
-
-// add takes in what another one has found in later values.
-func (f *Formulas) add(later Formulas) {
-	if f.count == 0 {
-		f.first = later.first
-	}
-	f.count += later.count
-}
-
-// Warning tells of the formulas that were written as they are. It is empty if there were none.
-func (f *Formulas) Warning() string {
-	if f.count == 0 {
-		return ""
-	}
-	return fmt.Sprintf("warning: a spreadsheet would run %s of the values as formulas, such as %q: add --escape-formulas if the output is for one",
-		show.Grouped(f.count), show.Clip(f.first, 40))
 }
 
 // isFormula reports whether a value begins like a formula. Signed numbers and a sign alone are harmless.

@@ -1,18 +1,23 @@
 package predict
 
-import (
-	"strings"
-	"testing"
-)
+import "testing"
 
-func TestFormulasAreEscapedOrToldOf(t *testing.T) {
-	values := []string{"a=b", "-5", "+1.5e3", "-", "", "=1+1", "@SUM(A1)", "-2+3", "\t=A1", "+A1"}
-	escaped := Predictions{Formulas: Formulas{Escape: true}}
-	if got, want := string(appendCSV(nil, escaped.Formulas.cells(values))), "a=b,-5,+1.5e3,-,,'=1+1,'@SUM(A1),'-2+3,'\t=A1,'+A1"; got != want || escaped.Formulas.Warning() != "" {
-		t.Errorf("%q, want %q and no warning", got, want)
-	}
-	var plain Predictions
-	if got := string(appendCSV(nil, plain.Formulas.cells(values))); strings.Contains(got, "'") || !strings.Contains(plain.Formulas.Warning(), `5 of the values as formulas, such as "=1+1"`) {
-		t.Errorf("%q: %s", got, plain.Formulas.Warning())
+func TestFormulasThatCallSomethingAreAlwaysEscaped(t *testing.T) {
+	for _, c := range []struct {
+		values         []string
+		always, onWish string // the prefixes without and with Escape
+	}{
+		{[]string{"a=b", "f(x)", "-5", "+1.5e3", "-", ""}, "", ""},
+		{[]string{"=1+1", "-2+3", "\t=A1", "+A1", "@ann", "-Xy3"}, "", "'"},
+		{[]string{`=HYPERLINK("x"&B2)`, "@SUM(A1)", " +app|topic", "-Sheet2!A1", "\r=NOW()"}, "'", "'"},
+	} {
+		for _, v := range c.values {
+			if got := (Formulas{}).cell(v); got != c.always+v {
+				t.Errorf("%q is written as %q", v, got)
+			}
+			if got := (Formulas{Escape: true}).cell(v); got != c.onWish+v {
+				t.Errorf("with Escape, %q is written as %q", v, got)
+			}
+		}
 	}
 }

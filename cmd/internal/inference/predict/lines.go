@@ -43,9 +43,9 @@ func (r record) numbers() []float32 {
 func appendNumber(b []byte, v float32) []byte { return strconv.AppendFloat(b, float64(v), 'g', -1, 32) }
 
 // appendLine writes a record as CSV. A missing label is an empty cell.
-func (p *Predictions) appendLine(b []byte, r record, formulas *Formulas) []byte {
+func (p *Predictions) appendLine(b []byte, r record) []byte {
 	if len(r.kept) > 0 {
-		b = append(appendCSV(b, formulas.cells(r.kept)), ',')
+		b = append(appendCSV(b, p.Formulas.cells(r.kept)), ',')
 	}
 	for _, v := range r.numbers() {
 		b = append(appendNumber(b, v), ',')
@@ -54,7 +54,7 @@ func (p *Predictions) appendLine(b []byte, r record, formulas *Formulas) []byte 
 		switch classes := p.head.Outputs[k].Classes; {
 		case y != y:
 		case len(classes) > 0:
-			b = appendCSV(b, formulas.cells([]string{classes[int(y)]}))
+			b = appendCSV(b, p.Formulas.cells([]string{classes[int(y)]}))
 		default:
 			b = appendNumber(b, y)
 		}

@@ -18,21 +18,18 @@ import (
 
 // output is what a thread has prepared of a piece of records, until it is their turn to be written.
 type output struct {
-	// formulas has watched the text.
-	text     []byte
-	formulas Formulas
+	text []byte
 	// ids and vectors are for an Arrow file.
 	ids     []string
 	vectors [][]float32
 }
 
-// reset empties it, and keeps its memory. escape is Formulas.Escape.
-func (o *output) reset(escape bool) {
-	*o = output{text: o.text[:0], formulas: Formulas{Escape: escape}, ids: o.ids[:0], vectors: o.vectors[:0]}
+// reset empties it, and keeps its memory.
+func (o *output) reset() {
+	*o = output{text: o.text[:0], ids: o.ids[:0], vectors: o.vectors[:0]}
 }
 
-func (o *output) writeText(to *bufio.Writer, all *Formulas) error {
-	all.add(o.formulas)
+func (o *output) writeText(to *bufio.Writer) error {
 	_, err := to.Write(o.text)
 	return err
 }
@@ -64,7 +61,7 @@ type vectorFile struct {
 	to *bufio.Writer
 	// id names the first column.
 	format, id string
-	formulas   *Formulas
+	formulas   Formulas
 	arrow      vectorWriter // nil for text
 }
 
@@ -83,7 +80,7 @@ func (w *vectorFile) begin(width int) (err error) {
 	case "json":
 		return nil
 	}
-	header := []string{w.id}
+	header := []string{w.formulas.cell(w.id)}
 	for i := range width {
 		header = append(header, "v"+strconv.Itoa(i))
 	}
@@ -103,7 +100,7 @@ func (w *vectorFile) add(o *output, id string, vector []float32) error {
 		}
 		o.text = append(append(o.text, line...), '\n')
 	default:
-		o.text = appendCSV(o.text, []string{o.formulas.cell(id)})
+		o.text = appendCSV(o.text, []string{w.formulas.cell(id)})
 		for _, x := range vector {
 			o.text = appendNumber(append(o.text, ','), x)
 		}
@@ -115,7 +112,7 @@ func (w *vectorFile) add(o *output, id string, vector []float32) error {
 // write writes the output of the next piece.
 func (w *vectorFile) write(o *output) error {
 	if w.arrow == nil {
-		return o.writeText(w.to, w.formulas)
+		return o.writeText(w.to)
 	}
 	for i, id := range o.ids {
 		if err := w.arrow.Add(id, o.vectors[i]); err != nil {

@@ -163,7 +163,7 @@ func (s *scoring) work(ctx context.Context, thread, _ int, c *piece) error {
 
 // format sets the text of a piece.
 func (s *scoring) format(c *piece) {
-	c.reset(s.Formulas.Escape)
+	c.reset()
 	for i := range c.N {
 		r := s.record(c, i)
 		if s.Format == "json" {
@@ -172,7 +172,7 @@ func (s *scoring) format(c *piece) {
 			}
 			c.text = s.appendObject(c.text, r)
 		} else {
-			c.text = s.appendLine(c.text, r, &c.formulas)
+			c.text = s.appendLine(c.text, r)
 		}
 	}
 }
@@ -213,7 +213,7 @@ func (s *scoring) finish(_ int, c *piece) error {
 	case s.to == nil:
 		return s.evaluation.AddDetails(c.scored())
 	case s.table == nil:
-		return c.writeText(s.to, &s.Formulas)
+		return c.writeText(s.to)
 	}
 	for i := range c.N {
 		r := s.record(c, i)

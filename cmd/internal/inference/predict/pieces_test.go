@@ -98,15 +98,16 @@ func TestPredictionsDoNotDependOnTheCores(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	output, summary := written(t, models, d, Options{Format: "csv"}, 16)
+	output, _ := written(t, models, d, Options{Format: "csv"}, 16)
 	lines := strings.Split(output, "\n")[1:]
 	for i, score := range scores {
 		if want := fmt.Sprintf("r%d,%v,%v", i, score, all.Labels[i]); strings.TrimPrefix(lines[i], "=") != want {
 			t.Fatalf("got the line %q, want %q", lines[i], want)
 		}
 	}
-	if want := `33 of the values as formulas, such as "=r999"`; !strings.Contains(summary, want) {
-		t.Errorf("the summary lacks %q:\n%s", want, summary)
+	escaped, _ := written(t, models, d, Options{Format: "csv", Formulas: Formulas{Escape: true}}, 16)
+	if n := strings.Count(escaped, "\n'=r"); n != 33 {
+		t.Errorf("%d ids are escaped, want 33", n)
 	}
 }
 

@@ -308,9 +308,6 @@ func (p *Predictions) Summary() (lines []string) {
 	for _, n := range p.notices() {
 		lines = append(lines, "data: "+n.String())
 	}
-	if warning := p.Formulas.Warning(); warning != "" {
-		lines = append(lines, warning)
-	}
 	switch reported, same, ok := p.compare(); {
 	case ok && same:
 		lines = append(lines, "the score that was reported when it was trained, to the last bit")

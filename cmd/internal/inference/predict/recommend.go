@@ -174,7 +174,7 @@ func (r *Retrieval) WriteItems(ctx context.Context, to *bufio.Writer, query engi
 			r.formatItems(&c.output, c.first+int64(i)+1, r.kept(c.rows[i]), l)
 		}
 		return nil
-	}, func(c *retrieved) error { return c.writeText(to, &r.Formulas) })
+	}, func(c *retrieved) error { return c.writeText(to) })
 	if err != nil {
 		return err
 	}
@@ -196,9 +196,9 @@ func (r *Retrieval) formatItems(o *output, record int64, kept []string, l listed
 		}{record, byName(r.Keep, kept), items, known}), '\n')
 		return
 	}
-	line := append([]string{fmt.Sprint(record)}, o.formulas.cells(kept)...)
+	line := append([]string{fmt.Sprint(record)}, r.Formulas.cells(kept)...)
 	for i, item := range items {
-		o.text = append(appendCSV(o.text, append(append(line, strconv.Itoa(i+1), o.formulas.cell(item.Item), string(appendNumber(nil, item.Score))), last...)), '\n')
+		o.text = append(appendCSV(o.text, append(append(line, strconv.Itoa(i+1), r.Formulas.cell(item.Item), string(appendNumber(nil, item.Score))), last...)), '\n')
 	}
 }
 

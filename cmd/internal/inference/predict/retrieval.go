@@ -69,10 +69,10 @@ func (r *Retrieval) each(ctx context.Context, columns []string, work func(contex
 	}
 	next, stop := iter.Pull2(dataset.Texts(ctx, r.Data, r.columns))
 	defer stop()
-	before, escape := r.Records, r.Formulas.Escape
+	before := r.Records
 	read := func(i int, c *retrieved) error {
 		c.first, c.strangers, c.unmatched, c.rows = before+int64(i)*retrievedRows, 0, 0, c.rows[:0]
-		c.reset(escape)
+		c.reset()
 		for len(c.rows) < retrievedRows {
 			row, err, ok := next()
 			if err != nil {
@@ -159,7 +159,7 @@ func (r *Retrieval) WriteVectors(ctx context.Context, to *bufio.Writer, item boo
 	if item {
 		at = width
 	}
-	w := &vectorFile{to: to, format: r.Format, id: append(r.Keep, recordColumn)[0], formulas: &r.Formulas}
+	w := &vectorFile{to: to, format: r.Format, id: append(r.Keep, recordColumn)[0], formulas: r.Formulas}
 	if typed {
 		w.arrow, err = newKeptVectors(ctx, to, r.Data, r.Keep[0], width)
 	} else {

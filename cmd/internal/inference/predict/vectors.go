@@ -35,7 +35,7 @@ type Vectors struct {
 	turn  func(vector []float32)
 	reads string // the field's column
 
-	// Formulas watches the values that are written as CSV.
+	// Formulas escapes the values that are written as CSV.
 	Formulas Formulas
 
 	// Known values were written, Unknown ones left out: the model has no row of them.
@@ -100,7 +100,7 @@ func (v *Vectors) Close() error { return v.data.Close() }
 // Write writes a line or, as arrow, a row for every record whose value the model knows, in the order
 // of the files.
 func (v *Vectors) Write(ctx context.Context, to *bufio.Writer, format string) error {
-	w := &vectorFile{to: to, format: format, id: v.field, formulas: &v.Formulas}
+	w := &vectorFile{to: to, format: format, id: v.field, formulas: v.Formulas}
 	if err := w.begin(v.width); err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (v *Vectors) Write(ctx context.Context, to *bufio.Writer, format string) er
 // their rows have left. It returns their number.
 func (v *Vectors) WriteGone(ctx context.Context, to *bufio.Writer, before *Vectors) (int, error) {
 	w := csv.NewWriter(to)
-	if err := w.Write([]string{v.field}); err != nil {
+	if err := w.Write([]string{v.Formulas.cell(v.field)}); err != nil {
 		return 0, err
 	}
 	gone := map[string]bool{}
@@ -190,14 +190,13 @@ func (v *Vectors) each(ctx context.Context, work func(context.Context, *embedded
 	next, stop := iter.Pull2(dataset.Texts(ctx, v.source, []string{v.reads}))
 	defer stop()
 	records, _ := v.data.Split("test") // OpenScoring has opened it
-	escape := v.Formulas.Escape
 	return trainer.Ordered[embedded]{Threads: threads(), Read: func(i int, c *embedded) error {
 		left := records.Rows() - int64(i)*embeddedRows
 		if left <= 0 {
 			return io.EOF
 		}
 		c.values, c.found = c.values[:0], c.found[:0]
-		c.reset(escape)
+		c.reset()
 		for range min(left, embeddedRows) {
 			text, err, ok := next()
 			if err != nil || !ok {
