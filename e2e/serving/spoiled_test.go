@@ -74,7 +74,7 @@ func TestASpoiledLogGivesTheListsOfTheCleanOne(t *testing.T) {
 		"clocks that are a month ahead, or unset": {moved(func(r *rand.Rand, at int64) int64 { return (at + 30*day) * r.Int64N(2) }), "far outside the log's span"},
 		"a crawler that goes on after the log": {added(3000, func(i int) event {
 			return event{"crawler", fmt.Sprint("p", 19+20*(i%10)), "view", shopStart + 50*day + 200*int64(i)}
-		}), `user "crawler" has 33% of the events`},
+		}), "one user has 33% of the events"},
 		"an item that many dislike": {added(60, func(i int) event {
 			return event{fmt.Sprint("u", i), "p19", "dislike", shopStart + 51*day + 600*int64(i)}
 		}), "recall by action"},

@@ -53,6 +53,8 @@ type Event struct {
 	UserID         string
 	// Rounded says that a floating-point number has lost digits of the user's id or the item's.
 	Rounded bool
+	// Where returns the file and the line. It is valid only while ReadEvents calls back with the event.
+	Where func() string
 }
 
 // RoundedIDs is the notice about so many events that are Rounded.
@@ -87,7 +89,12 @@ func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) 
 	defer s.Close() // read only
 	consume := func(r *cells.Records) (err error) {
 		broken := r.Broken
-		for n := 0; n < int(r.Rec.NumRows()) && err == nil; n++ {
+		n := 0
+		line := func() string {
+			at := r.At(n, -1)
+			return strings.TrimSuffix(at.Error(), ": ")
+		}
+		for ; n < int(r.Rec.NumRows()) && err == nil; n++ {
 			row := [len(roles)]string{2: "0"}
 			rounded := false
 			for c, role := range roleOf {
@@ -100,7 +107,7 @@ func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) 
 				wrong = errors.New(broken[0].Msg)
 			}
 			if wrong == nil {
-				err = f(Event{ids.Key(row[0]), ids.Key(row[1]), strings.TrimSpace(row[1]), strings.TrimSpace(row[3]), at, strings.TrimSpace(row[0]), rounded})
+				err = f(Event{ids.Key(row[0]), ids.Key(row[1]), strings.TrimSpace(row[1]), strings.TrimSpace(row[3]), at, strings.TrimSpace(row[0]), rounded, line})
 			} else if bad++; bad > d.MaxBadRecords {
 				where := r.At(n, -1)
 				where.Msg = wrong.Error() + "; correct it, or raise spec.data.max_bad_records"

@@ -29,6 +29,8 @@ const (
 	valuesWatched = 1000
 	// namingRecords is in how many records the texts of values are looked for.
 	namingRecords = 50_000
+	// A field with more values than categoriesMax may have the ids of users.
+	categoriesMax = 100
 	// The segments of a report are measured on one record for so many trained samples, and on at least segmentedMin.
 	segmentedShare, segmentedMin = 200, 25_000
 )
@@ -41,6 +43,8 @@ type Segments struct {
 	Unknown   *trainer.Unknown
 	fields    []tallies
 	inventory dataset.Inventory
+	// anonymous leaves the values of fields that may be ids unnamed, because a report reaches people who may not read the data.
+	anonymous bool
 }
 
 // tallies has the means of one categorical field: by value, and of all values without a row.
@@ -184,7 +188,8 @@ func (g *Segments) name(ctx context.Context, list []found) error {
 	var open []nameless
 	var columns []string
 	for i, s := range list {
-		if s.key == nil || !slices.Contains(job.FormatNames(func(f job.Format) bool { return f.Columns }), d.Format) {
+		private := g.anonymous && len(g.fields[s.field].values) > categoriesMax
+		if s.key == nil || private || !slices.Contains(job.FormatNames(func(f job.Format) bool { return f.Columns }), d.Format) {
 			continue
 		}
 		f, one := g.Unknown.Fields()[s.field], d
@@ -263,7 +268,7 @@ func addSegments(ctx context.Context, r *report.Result, a *export.Artifact, j *j
 	if err != nil {
 		return err
 	}
-	g := Segments{Data: j.Spec.Data, Split: split, inventory: data.Inventory}
+	g := Segments{Data: j.Spec.Data, Split: split, inventory: data.Inventory, anonymous: true}
 	if g.Unknown, err = trainer.NewUnknown(j, split, a.Has); err != nil {
 		return err
 	}

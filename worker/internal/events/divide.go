@@ -57,9 +57,9 @@ func (at *plan) divide(s *survey, e *job.Events, live *Span) error {
 		newest = slices.DeleteFunc(slices.Clone(s.Sample), func(m moment) bool { return at.Span.at(m.Time) < at.Cut })
 	}
 	at.NewestQuotas = quotasOf(newest)
-	if text := at.Quotas.notice(s.Sample, heavyShare, "the events"); text != "" {
+	if text := at.Quotas.notice(s.Sample, s.Lines, heavyShare, "the events"); text != "" {
 		at.Folder.Notices = append(at.Folder.Notices, text)
-	} else if text := at.NewestQuotas.notice(newest, 0.1, "the newest events"); text != "" {
+	} else if text := at.NewestQuotas.notice(newest, s.Lines, 0.1, "the newest events"); text != "" {
 		at.Folder.Notices = append(at.Folder.Notices, text)
 	}
 	newest = at.NewestQuotas.counted(at.Quotas.counted(newest))

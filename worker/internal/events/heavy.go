@@ -54,19 +54,33 @@ func quotasOf(sample []moment) quotas {
 	return q
 }
 
-// notice names the heaviest user of a sample, if less than half of that user's choices count and they are at least a share of it.
-func (q quotas) notice(sample []moment, least float64, of string) string {
+// linesMax bounds the Lines of one share's survey, which travels through the coordinator.
+const linesMax = 1000
+
+// dropRareLines keeps the Lines of the users who have the most choices of the sample.
+func (s *survey) dropRareLines() {
+	choices := map[uint64]int{}
+	for _, m := range s.Sample {
+		choices[m.User]++
+	}
+	maps.DeleteFunc(s.Lines, func(user uint64, _ string) bool { return choices[user]*linesMax < len(s.Sample) })
+}
+
+// notice points at the heaviest user of a sample, if less than half of that user's choices count and they are at least a share of it.
+// It gives a line of the log and not the id, because reports reach people who may not read the log.
+func (q quotas) notice(sample []moment, lines map[uint64]string, least float64, of string) string {
 	var heaviest moment
-	for _, m := range sample { // the histories of an earlier model have no ids
-		if share, heavy := q[m.User]; heavy && m.UserID != "" && share < cmp.Or(q[heaviest.User], 0.5) {
+	for _, m := range sample {
+		if share, heavy := q[m.User]; heavy && !m.Earlier && share < cmp.Or(q[heaviest.User], 0.5) {
 			heaviest = m
 		}
 	}
 	others := slices.DeleteFunc(slices.Clone(sample), func(m moment) bool { return m.User == heaviest.User })
 	share := 1 - float64(len(others))/float64(max(1, len(sample)))
-	if heaviest.UserID == "" || share < least {
+	line := lines[heaviest.User]
+	if line == "" || share < least {
 		return ""
 	}
-	return fmt.Sprintf("user %.40q has %.0f%% of %s, so only some of these count: if it is a bot or the id of all guests, list it in spec.data.events.forget",
-		heaviest.UserID, 100*share, of)
+	return fmt.Sprintf("one user has %.0f%% of %s (one is at %s), so only some of these count: if it is a bot or the id of all guests, list it in spec.data.events.forget",
+		100*share, of, line)
 }

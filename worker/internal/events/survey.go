@@ -41,12 +41,13 @@ type survey struct {
 	Removed map[uint64]bool
 	// Sample has the choices with the lowest hashes, and Own is the same for those of an update alone.
 	Sample, Own []moment
-	Times       dataset.TimeCheck
+	// Lines has the file and the line of one event of each user who may be heavy.
+	Lines map[uint64]string
+	Times dataset.TimeCheck
 }
 
 type moment struct {
 	Hash, User, Item uint64
-	UserID           string
 	Time             int64
 	Earlier          bool
 }
@@ -114,7 +115,7 @@ func (c *Counts) keys(ids dataset.IDs) []uint64 {
 }
 
 func newSurvey() survey {
-	return survey{Items: map[uint64]string{}, Actions: map[string]bool{}, Removed: map[uint64]bool{}}
+	return survey{Items: map[uint64]string{}, Actions: map[string]bool{}, Removed: map[uint64]bool{}, Lines: map[uint64]string{}}
 }
 
 func (w *piece) survey(ctx context.Context) (s survey, err error) {
@@ -133,13 +134,17 @@ func (w *piece) survey(ctx context.Context) (s survey, err error) {
 		}
 		s.Choices++
 		if h := hashOf(e.User, e.Item, e.Time); h <= bound {
-			if s.Sample = append(s.Sample, moment{h, e.User, e.Item, e.UserID, e.Time, earlier}); len(s.Sample) == 2*sampledTimes {
+			if !earlier && s.Lines[e.User] == "" {
+				s.Lines[e.User] = e.Where()
+			}
+			if s.Sample = append(s.Sample, moment{h, e.User, e.Item, e.Time, earlier}); len(s.Sample) == 2*sampledTimes {
 				s.Sample = trimmed(s.Sample)
 				bound = s.Sample[sampledTimes-1].Hash
 			}
 		}
 		return nil
 	})
+	s.dropRareLines()
 	return s, err
 }
 
@@ -152,7 +157,15 @@ func (s *survey) addItem(key uint64, id string) {
 
 // trimmed keeps the moments with the lowest hashes. An event that the earlier model has comes before its copy in the log.
 func trimmed(sample []moment) []moment {
-	slices.SortFunc(sample, func(a, b moment) int { return cmp.Or(cmp.Compare(a.Hash, b.Hash), cmp.Compare(a.UserID, b.UserID)) })
+	slices.SortFunc(sample, func(a, b moment) int {
+		switch {
+		case a.Hash != b.Hash || a.Earlier == b.Earlier:
+			return cmp.Compare(a.Hash, b.Hash)
+		case a.Earlier:
+			return -1
+		}
+		return 1
+	})
 	return sample[:min(len(sample), sampledTimes)]
 }
 
@@ -165,6 +178,7 @@ func (s *survey) add(more survey, continues bool) {
 	}
 	maps.Copy(s.Actions, more.Actions) // the share of the earlier model comes last
 	maps.Copy(s.Removed, more.Removed)
+	maps.Copy(s.Lines, more.Lines)
 	s.Times.Merge(more.Times)
 	s.Sample = trimmed(append(s.Sample, more.Sample...))
 	if continues && b.Earlier == 0 {
