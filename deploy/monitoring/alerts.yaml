@@ -158,7 +158,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Data files that failed a check or could not be trained on: {{ $value }}."
-          action: fathom follow shows the reason. Release each file or leave it out (docs/publishing-gate.md). The alert ends after three later models, unless the file replaces learned records.
+          action: fathom follow shows the reason. Release each file or leave it out (docs/publishing-gate.md). The alert ends after three later models and an hour, unless the file replaces learned records.
       - alert: FathomAUCDropped
         # The floor follows from the 28 days before, their variation, and the size of the day.
         expr: >-

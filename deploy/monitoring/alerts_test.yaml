@@ -258,7 +258,7 @@ tests:
           - exp_labels: {severity: warning, fathom_cluster: stuck}
             exp_annotations:
               summary: "Data files that failed a check or could not be trained on: 2."
-              action: fathom follow shows the reason. Release each file or leave it out (docs/publishing-gate.md). The alert ends after three later models, unless the file replaces learned records.
+              action: fathom follow shows the reason. Release each file or leave it out (docs/publishing-gate.md). The alert ends after three later models and an hour, unless the file replaces learned records.
       - {eval_time: 90m, alertname: FathomFilesHeldBack, exp_alerts: []}
 
   - name: the served model gets worse, and a retraining is refused; a young follower has no floor yet

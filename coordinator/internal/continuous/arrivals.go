@@ -18,6 +18,8 @@ const (
 	lookShare    = 20
 	// settlingTime is how long a file on disk must stand still before it is read.
 	settlingTime = 5 * time.Second
+	// alarmTime is how long the metrics count a held-back file at least. Later models may come faster than an alert fires.
+	alarmTime = time.Hour
 )
 
 // arrivals is what the last look for files has found.
@@ -41,6 +43,8 @@ type backlog struct {
 	queued []chain.File
 	// waiting and heldBack count files, as of the last look.
 	waiting, heldBack int
+	// heldSince has, by their names, when the files of heldBack first asked for a person.
+	heldSince map[string]time.Time
 }
 
 // lookForFiles notes which files are there, now and then.
@@ -104,7 +108,7 @@ func (f *follower) delay() time.Duration {
 // have a job but no published model wait, too. The caller holds mu.
 func (f *follower) countBacklog() {
 	f.backlog.waiting = len(f.plan().With(chain.Update, chain.Review))
-	f.backlog.heldBack = len(f.plan().With(chain.Hold))
+	f.backlog.countHeldBack(f.plan().Decisions, time.Now())
 	head := f.chain.Head()
 	for _, link := range f.chain {
 		unpublished := link.State == chain.Training || head != nil && link.Number == head.Number && link.Number != f.published
@@ -112,4 +116,19 @@ func (f *follower) countBacklog() {
 			f.backlog.waiting += len(link.Files)
 		}
 	}
+}
+
+// countHeldBack counts the files that ask for a person, and those that began to within alarmTime and are still in no model.
+func (b *backlog) countHeldBack(decisions []chain.Decision, now time.Time) {
+	held := map[string]time.Time{}
+	for _, d := range decisions {
+		ignored := d.Action == chain.Nothing && d.Standing.In(chain.HeldBack, chain.Failed)
+		for _, file := range d.Files {
+			since := b.heldSince[file.Name]
+			if d.Action == chain.Hold || ignored && now.Before(since.Add(alarmTime)) {
+				held[file.Name] = cmp.Or(since, now)
+			}
+		}
+	}
+	b.heldBack, b.heldSince = len(held), held
 }
