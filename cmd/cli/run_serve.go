@@ -19,11 +19,11 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// With --serve, a follower also serves its models, and trains on the events that the server takes. These are the folders of
+// With --serve, a follower also serves its models, and trains on the events that the server takes. These are their folder in
 // its working directory, and the seconds between two updates unless the job says otherwise.
 const (
-	servedEventsDir, servedLogDir = "events", "log"
-	servedInterval                = 300
+	servedEventsDir = "events"
+	servedInterval  = 300
 )
 
 // setsForServing returns the settings with which a job also follows the server's events.
@@ -51,8 +51,7 @@ func (a *app) serveFollowed(ctx context.Context, c client.API, j *job.Job, dir s
 		return err
 	}
 	cfg := serve.Config{Listen: f.serve, GRPC: "127.0.0.1:0", Local: true, Models: []serve.Source{{Location: followed.GetModels()}},
-		Events: intake.Defaults, LogRequests: filepath.Join(dir, servedLogDir), LogShare: 1,
-		Log: slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn}))}
+		Events: intake.Defaults, Log: slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn}))}
 	cfg.Events.Folder = filepath.Join(dir, servedEventsDir)
 	for _, file := range j.Spec.Data.Catalog {
 		if !filepath.IsAbs(file) && !bucket.IsURL(file) {

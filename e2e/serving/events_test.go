@@ -243,6 +243,12 @@ func TestEventsAndRemovalsOutlastARollback(t *testing.T) {
 	}
 	knows := func(s *server, user string) bool { return len(s.list(wish{"user": user, "seen": "only"})) > 0 }
 	serves("1")
+	if !knows(s, "u1") {
+		t.Error("the user is unknown before the removal")
+	}
+	if _, err := os.Stat(shop.at("loop/log")); !os.IsNotExist(err) {
+		t.Errorf("the run logs its lists, from which no removal takes a user: %v", err)
+	}
 	writeText(t, shop.at("forget.csv"), "user\nu1\n")
 	s.send(true, event{"new", "p1", "view", shopStart + 30*day})
 	serves("2")
