@@ -283,7 +283,7 @@ func (c *control) List(ctx context.Context, _ *proto.ListRequest) (*proto.ListRe
 	_, err := c.look(ctx, func(l *leader) error {
 		now := time.Now()
 		for _, e := range slices.Backward(l.entries) {
-			reply.Jobs = append(reply.Jobs, l.status(e, now, false))
+			reply.Jobs = append(reply.Jobs, shownTo(ctx, e.submitted.Owner, l.status(e, now, false)))
 		}
 		return nil
 	})

@@ -97,5 +97,5 @@ func (c *control) Nodes(ctx context.Context, _ *proto.NodesRequest) (*proto.Node
 		reply.Nodes = l.nodeStatuses(time.Now())
 		return nil
 	})
-	return reply, err
+	return shownTo(ctx, "", reply), err // a worker may be avoided because of a record
 }

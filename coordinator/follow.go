@@ -51,7 +51,11 @@ func Delegate(ctx context.Context, e *proto.Errand) { errand.Delegate(ctx, e) }
 
 // Following reports what the cluster follows.
 func (c *control) Following(ctx context.Context, _ *proto.FollowingRequest) (*proto.Follower, error) {
-	return c.askFollower(ctx, func(l *leader) (*proto.Follower, error) { return l.follower.Following() })
+	told, err := c.askFollower(ctx, func(l *leader) (*proto.Follower, error) { return l.follower.Following() })
+	if err != nil {
+		return nil, err
+	}
+	return followerShownTo(ctx, told)
 }
 
 // Follow begins to follow files, or corrects what became of some.

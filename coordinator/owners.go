@@ -48,12 +48,12 @@ func (l *leader) namesakes(name, owner string) (owners []string) {
 	return owners
 }
 
-// statusFor is status with what keeps the caller from taking one person's job for another's.
+// statusFor is status with what keeps the caller from taking one person's job for another's, and without others' data.
 func (l *leader) statusFor(ctx context.Context, e *entry, now time.Time, withSpec bool) *proto.JobStatus {
 	s := l.status(e, now, withSpec)
 	s.Foreign = s.GetOwner() != "" && s.GetOwner() != callerOf(ctx).Name
 	s.Namesakes = l.namesakes(e.name, s.GetOwner())
-	return s
+	return shownTo(ctx, s.GetOwner(), s)
 }
 
 // mayControl fails unless the caller may cancel, reshard or checkpoint a job.

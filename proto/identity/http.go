@@ -48,6 +48,7 @@ func (s *Source) handler(next http.Handler, method func(*http.Request) string, o
 			http.Error(w, fmt.Sprintf("%s may not use %s", who, r.URL.Path), http.StatusForbidden)
 			return
 		}
+		r = r.WithContext(context.WithValue(r.Context(), callerKey{}, who))
 		if s.audit == nil || !Rules[method(r)].Audited {
 			next.ServeHTTP(w, r)
 			return

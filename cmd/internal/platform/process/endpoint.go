@@ -41,7 +41,7 @@ type readier interface {
 const endpointConnectionsMax = 512
 
 // openEndpoint listens on addr; Serve begins to answer.
-func openEndpoint(addr string, logs *logRing, self *identity.Source) (*endpoint, error) {
+func openEndpoint(addr string, logs servedLogs, self *identity.Source) (*endpoint, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("listen for metrics: %w", err)
@@ -78,7 +78,7 @@ func openEndpoint(addr string, logs *logRing, self *identity.Source) (*endpoint,
 		// Who follows the log says nothing more.
 		_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
 		flush := func() { _ = http.NewResponseController(w).Flush() } // a lost client shows at the next write
-		_ = logs.copyTo(r.Context(), w, r.URL.Query().Get("follow") != "", flush)
+		_ = logs.of(r.Context()).copyTo(r.Context(), w, r.URL.Query().Get("follow") != "", flush)
 	})
 	e.server = &http.Server{Handler: self.Handler(mux, "/healthz", "/readyz"),
 		ReadHeaderTimeout: identity.HandshakeTimeout, // of TLS, too

@@ -15,7 +15,7 @@ import (
 // Fault H06: peers that send nothing to an endpoint, or a byte now and then.
 func TestEndpointOutlastsHostilePeers(t *testing.T) {
 	t.Parallel()
-	e, err := openEndpoint("127.0.0.1:0", newLogRing(1), nil)
+	e, err := openEndpoint("127.0.0.1:0", newServedLogs(1), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +87,7 @@ func TestEndpointOutlastsHostilePeers(t *testing.T) {
 func TestLogsAreFollowedForLong(t *testing.T) {
 	t.Parallel()
 	ring := newLogRing(1 << 10)
-	e, err := openEndpoint("127.0.0.1:0", ring, nil)
+	e, err := openEndpoint("127.0.0.1:0", servedLogs{whole: ring}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -72,8 +72,8 @@ func Run(ctx context.Context, o Options, build func(*Process) (c Component, fact
 		return err
 	}
 	defer func() { err = errors.Join(err, stopProfile()) }()
-	ring := newLogRing(logRingBytes)
-	log := NewLogger(io.MultiWriter(o.Err, ring), o.LogLevel).With("node", o.Name)
+	logs := newServedLogs(logRingBytes)
+	log := logs.logger(o.Err, o.LogLevel).With("node", o.Name)
 	slog.SetDefault(log) // for libraries that write to the standard logger
 	go followEnvironment(ctx, log)
 	self, err := o.Credentials(log)
@@ -85,7 +85,7 @@ func Run(ctx context.Context, o Options, build func(*Process) (c Component, fact
 		return fault.Input(err)
 	}
 	defer func() { err = errors.Join(err, closeAudit()) }()
-	e, err := openEndpoint(o.Metrics, ring, self)
+	e, err := openEndpoint(o.Metrics, logs, self)
 	if err != nil {
 		return err
 	}

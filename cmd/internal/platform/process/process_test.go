@@ -115,7 +115,7 @@ func TestProcessThatFails(t *testing.T) {
 }
 
 func TestProcessWhoseMetricsPortIsTaken(t *testing.T) {
-	e, err := openEndpoint("127.0.0.1:0", newLogRing(1), nil)
+	e, err := openEndpoint("127.0.0.1:0", newServedLogs(1), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
