@@ -30,6 +30,8 @@ type claim struct {
 	} `json:"spec"`
 	Status struct {
 		Phase string `json:"phase"`
+		// AccessModes are those of the volume, which may be more than the claim has asked for.
+		AccessModes []string `json:"accessModes"`
 	} `json:"status"`
 	// NodeDeleted is set by volumesOf.
 	NodeDeleted bool `json:"-"`
@@ -195,6 +197,7 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 		return nil, err
 	}
 	silent := map[string][]string{}
+	shared := false
 	var stranded, pending []string // claims, pods
 	var doubts []Warning
 	majority := map[string]string{} // says of a component that its majority is lost
@@ -204,6 +207,7 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 			switch {
 			case p.silent():
 				silent[p.Spec.NodeName] = append(silent[p.Spec.NodeName], p.Metadata.Name)
+				shared = shared || p.onSharedVolume(volumes)
 			case p.tied(volumes) != nil:
 				pending = append(pending, p.Metadata.Name)
 				all = append(all, Warning{Text: fmt.Sprintf("pod %s cannot be scheduled where its volume is", p.Metadata.Name)})
@@ -242,14 +246,18 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 		return append(all, Warning{Text: majority["etcd"] + ". If they will not, continue from the newest checkpoint",
 			Commands: []string{fmt.Sprintf("fathom recover -n %s --cluster %s", c.namespace, name)}}), nil
 	}
-	if automatic, err := c.replacesLostNodes(ctx, name); err != nil || automatic {
+	if automatic, err := c.replacesLostNodes(ctx, name); err != nil || automatic && !shared {
 		return append(all, Warning{Text: "the coordinators replace these pods by themselves, which takes about ten minutes"}), err
 	}
 	data := "the other replicas have all data"
 	if majority["ps"] != "" {
 		data = majority["ps"] + ". With new pods, the job repeats its steps since the newest checkpoint"
 	}
-	remedy := Warning{Text: data + ". If the node will not come back, have its pods made again elsewhere (launch --replace-lost-nodes automates this)"}
+	automation := "launch --replace-lost-nodes automates this"
+	if shared {
+		automation = "the coordinators never do, because a node that is only cut off can still write to these volumes"
+	}
+	remedy := Warning{Text: fmt.Sprintf("%s. If the node will not come back, have its pods made again elsewhere (%s)", data, automation)}
 	if len(stranded) > 0 {
 		remedy.Commands = []string{c.deleteClaims(stranded...)}
 	}

@@ -91,6 +91,13 @@ func (c *Cluster) DeleteOwned(ctx context.Context, job string, purge, lost bool)
 	if !lost {
 		d.lost = nil
 	}
+	if !purge && len(d.lost) > 0 { // the volumes stay for the next pods
+		volumes, err := list[claim](ctx, c, claims, job)
+		if err != nil {
+			return false, err
+		}
+		d.lost = slices.DeleteFunc(d.lost, func(p pod) bool { return p.onSharedVolume(volumes) })
+	}
 	return false, c.Delete(ctx, d, func(string) {})
 }
 

@@ -82,7 +82,7 @@ func (t Tender) once(ctx context.Context, c *Cluster, zones map[string]string, n
 		// Kubernetes has evicted the pod, and waits for a kubelet that will never confirm it.
 		// Coordinators that do not lead help, because this may be what restores etcd.
 		if deadline := p.Metadata.DeletionTimestamp; p.silent() && deadline != nil && now.Sub(deadline.Time) > overdueAfter {
-			faults = append(faults, t.abandon(ctx, c, p, "node "+p.Spec.NodeName+" does not respond"))
+			faults = append(faults, t.abandonSilent(ctx, c, p))
 		}
 	}
 	for _, p := range all {
@@ -145,6 +145,18 @@ func (t Tender) untie(ctx context.Context, c *Cluster, p pod, all []pod) error {
 	}
 	t.acted("delete volume claim", tied.Metadata.Name, "pod "+p.Metadata.Name+" cannot be scheduled where its volume is")
 	return t.abandon(ctx, c, p, "it needs a new volume claim")
+}
+
+// abandonSilent deletes a pod of a node that does not respond, unless its volume would then have two writers.
+func (t Tender) abandonSilent(ctx context.Context, c *Cluster, p pod) error {
+	volumes, err := list[claim](ctx, c, claims, t.Job)
+	if err != nil {
+		return err
+	}
+	if p.onSharedVolume(volumes) {
+		return fmt.Errorf("pod %s is kept, because node %s may still write to its volume", p.Metadata.Name, p.Spec.NodeName)
+	}
+	return t.abandon(ctx, c, p, "node "+p.Spec.NodeName+" does not respond")
 }
 
 func (t Tender) abandon(ctx context.Context, c *Cluster, p pod, why string) error {
