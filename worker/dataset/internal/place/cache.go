@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,7 +19,7 @@ import (
 // Cache keeps copies of data in a directory, which processes may share. It has a folder
 // per file; who uses the file holds a lock in its folder, which ends with the process,
 // so that the room of all others can be had at any time. Nothing in it is missed when it
-// is deleted.
+// is deleted. The directory may have other files too, which are neither counted nor deleted.
 type Cache struct {
 	dir string
 	// limit bounds the bytes in dir; 0 is half of what the disk has for it.
@@ -45,6 +46,18 @@ const lockName = "lock"
 // openLock opens the lock of a folder. NFS wants it open for writing.
 func openLock(dir string) (*os.File, error) {
 	return os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
+}
+
+// folderName matches the names of the cache's folders: the results of key, and the folders of Scratch.
+var folderName = regexp.MustCompile(`^([0-9a-f]{32}|` + scratchPrefix + `[0-9]+)$`)
+
+// madeByCache reports whether the cache has made a folder. Other programs name folders by hashes too, so it must also have the lock.
+func madeByCache(dir string) bool {
+	if !folderName.MatchString(filepath.Base(dir)) {
+		return false
+	}
+	lock, err := os.Lstat(filepath.Join(dir, lockName))
+	return err == nil && lock.Mode().IsRegular() && lock.Size() == 0
 }
 
 // NewCache returns the cache in a directory, which is made when it is needed. A limit of
@@ -202,10 +215,11 @@ func (c *Cache) look(n int64) error {
 	c.used, c.fresh, c.looked = 0, 0, time.Now()
 	for _, e := range entries {
 		info, err := e.Info()
-		if err != nil || !e.IsDir() {
+		dir := filepath.Join(c.dir, e.Name())
+		if err != nil || !e.IsDir() || !madeByCache(dir) {
 			continue // deleted meanwhile, or not ours
 		}
-		one := idle{dir: filepath.Join(c.dir, e.Name()), used: info.ModTime()}
+		one := idle{dir: dir, used: info.ModTime()}
 		one.size = sizeOf(one.dir)
 		c.used += one.size
 		all = append(all, one)

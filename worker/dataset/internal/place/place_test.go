@@ -361,16 +361,18 @@ func TestFind(t *testing.T) {
 func TestCacheIsBounded(t *testing.T) {
 	dir := t.TempDir()
 	c := NewCache(dir, 1000)
-	old, err := c.folder("old")
+	killed := filepath.Join(dir, key("object", "killed", 0, ""))
+	old, err := c.folder(key("object", "old", 0, ""))
 	if err != nil {
 		t.Fatal(err)
 	}
-	write(t, filepath.Join(dir, "old", "0"), make([]byte, 600))
-	write(t, filepath.Join(dir, "killed", "1"+part), make([]byte, 300))
+	write(t, filepath.Join(old.dir, "0"), make([]byte, 600))
+	write(t, filepath.Join(killed, lockName), nil)
+	write(t, filepath.Join(killed, "1"+part), make([]byte, 300))
 	if ok, err := c.room(500); ok || err != nil {
 		t.Errorf("room beside what is in use: %v, %v", ok, err)
 	}
-	if _, err := os.Stat(filepath.Join(dir, "killed", "1"+part)); err == nil {
+	if _, err := os.Stat(filepath.Join(killed, "1"+part)); err == nil {
 		t.Error("an unfinished file is still there")
 	}
 	if err := old.close(); err != nil {
@@ -378,6 +380,36 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 	if ok, err := NewCache(dir, 1000).room(500); !ok || err != nil {
 		t.Errorf("no room where nothing is in use: %v, %v", ok, err)
+	}
+}
+
+func TestCacheLeavesForeignFilesAlone(t *testing.T) {
+	dir := t.TempDir()
+	foreign := map[string]int{
+		"notes.txt":                                  600,
+		"thesis/results/table.txt":                   600,
+		"downloads/film" + part:                      600,
+		"database/" + lockName:                       0,
+		"database/rows":                              600,
+		"decoded-speech/" + lockName:                 0,
+		"0123456789abcdef0123456789abcdef/model.pkl": 600,
+	}
+	for name, size := range foreign {
+		write(t, filepath.Join(dir, name), make([]byte, size))
+	}
+	own := filepath.Join(dir, scratchPrefix+"1")
+	write(t, filepath.Join(own, lockName), nil)
+	write(t, filepath.Join(own, "blocks"), make([]byte, 600))
+	if ok, err := NewCache(dir, 1000).room(1000); !ok || err != nil {
+		t.Errorf("foreign files count against the limit: %v, %v", ok, err)
+	}
+	for name := range foreign {
+		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
+			t.Error(err)
+		}
+	}
+	if _, err := os.Stat(own); err == nil {
+		t.Error("the cache's own unused folder is still there")
 	}
 }
 

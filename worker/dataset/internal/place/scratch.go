@@ -18,6 +18,9 @@ type Scratch struct {
 	size int64
 }
 
+// scratchPrefix begins the name of the folder of a Scratch.
+const scratchPrefix = "decoded-"
+
 // ErrNoRoom says that the cache is full.
 var ErrNoRoom = errors.New("there is no room for more")
 
@@ -30,7 +33,7 @@ func (f *Files) Scratch() (*Scratch, error) {
 	if err := os.MkdirAll(c.dir, 0o700); err != nil {
 		return fail(err)
 	}
-	dir, err := os.MkdirTemp(c.dir, "decoded-")
+	dir, err := os.MkdirTemp(c.dir, scratchPrefix)
 	if err != nil {
 		return fail(err)
 	}
