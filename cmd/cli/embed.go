@@ -87,7 +87,7 @@ func (a *app) embed(ctx context.Context, f *predictFlags, field, tower, since, a
 	case tower != "" && (tower != "user" && tower != "item" || field+since+align != ""):
 		return fault.Input(errors.New("--tower is user or item, and does not go with --field, --since or --align-to"))
 	case tower != "":
-		return a.retrieve(ctx, f, func(ctx context.Context, r *predict.Retrieval, to *bufio.Writer) error {
+		return a.retrieve(ctx, f, nil, func(ctx context.Context, r *predict.Retrieval, to *bufio.Writer) error {
 			if err := a.resident.useOwnCatalog(ctx, r.Model); err != nil {
 				return err
 			}
@@ -144,6 +144,9 @@ func (a *app) openVectors(ctx context.Context, f *predictFlags, place, field str
 		return nil, nil, err
 	}
 	d, _, err := f.data(ctx, j.Spec.Data)
+	if err == nil {
+		err = a.checkOut(ctx, f.out, d)
+	}
 	if err == nil {
 		v, err = predict.NewVectors(ctx, model, j, d, field, slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn})))
 		if err != nil {

@@ -189,6 +189,9 @@ func (a *app) withPredictions(ctx context.Context, f *evaluateFlags, location st
 	if err != nil {
 		return err
 	}
+	if err := a.checkOut(ctx, f.out, d); err != nil {
+		return err
+	}
 	if err := f.show(ctx, &d, split, shown); err != nil {
 		return err
 	}

@@ -183,7 +183,7 @@ func writeFollowerPage(path string, f *proto.Follower) error {
 		return err
 	}
 	page := report.Page{Title: f.GetName(), Days: days}
-	return page.WriteFile(path)
+	return writePage(&page, path)
 }
 
 // printFollower prints the recent days and the state of the files. workdir is empty if a cluster has told them.

@@ -160,6 +160,9 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := a.checkOut(ctx, f.out, d, f.background...); err != nil {
+		return err
+	}
 	background, err := f.backgroundData(ctx, model.Members[0].Job.Spec.Data)
 	if err != nil {
 		return err

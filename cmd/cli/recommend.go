@@ -57,7 +57,7 @@ docs/retrieval.md.`,
 			if err := f.check(); err != nil {
 				return fault.Input(err)
 			}
-			return a.retrieve(cmd.Context(), &f.predictFlags, f.write)
+			return a.retrieve(cmd.Context(), &f.predictFlags, f.catalog, f.write)
 		},
 	}
 	flags := cmd.Flags()
@@ -141,8 +141,8 @@ func (f *recommendFlags) write(ctx context.Context, r *predict.Retrieval, to *bu
 	return r.WriteItems(ctx, to, f.query)
 }
 
-// retrieve opens a two-tower model, the data and the output for write.
-func (a *app) retrieve(ctx context.Context, f *predictFlags, write func(context.Context, *predict.Retrieval, *bufio.Writer) error) (err error) {
+// retrieve opens a two-tower model, the data and the output for write, which may also read a catalog.
+func (a *app) retrieve(ctx context.Context, f *predictFlags, catalog []string, write func(context.Context, *predict.Retrieval, *bufio.Writer) error) (err error) {
 	if err := a.beginComputing(); err != nil {
 		return err
 	}
@@ -158,6 +158,9 @@ func (a *app) retrieve(ctx context.Context, f *predictFlags, write func(context.
 		return err
 	}
 	if r.Data, _, err = f.data(ctx, r.Model.Data); err != nil {
+		return err
+	}
+	if err := a.checkOut(ctx, f.out, r.Data, catalog...); err != nil {
 		return err
 	}
 	to, done, err := a.destination(ctx, f.out)

@@ -91,7 +91,7 @@ fathom runs. A job name or a day, such as 2026-12-20, selects all matching runs,
 			}
 			path, err := filepath.Abs(out)
 			if err == nil {
-				err = page.WriteFile(path)
+				err = writePage(&page, path)
 			}
 			if err != nil {
 				return err

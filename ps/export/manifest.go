@@ -182,6 +182,11 @@ type File struct {
 	Index Index `json:"index,omitzero"`
 }
 
+// HasFile reports whether the artifact has a file of this name in its own folder.
+func (m *Manifest) HasFile(name string) bool {
+	return name == ManifestName || slices.ContainsFunc(m.files(), func(f File) bool { return f.Name == name })
+}
+
 // files are all in its own folder but the manifest.
 func (m *Manifest) files() []File {
 	all := []File{m.Dense}

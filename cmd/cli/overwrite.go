@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// checkOut refuses an --out that would replace one of the command's inputs, or a file of a model. d are the data that the
+// command reads, and more are its further files, globs or folders.
+func (a *app) checkOut(ctx context.Context, out string, d job.Data, more ...string) error {
+	info, err := os.Stat(out)
+	if out == "-" || !bucket.IsURL(out) && (err != nil || !info.Mode().IsRegular()) {
+		return nil // nothing is replaced
+	}
+	d.Test = slices.Concat(d.Test, more)
+	if a.readsFrom(info) || dataset.HasFile(ctx, d, out) {
+		return fault.Input(fmt.Errorf("--out %s is one of the inputs, which the output would replace: name another file", bucket.Redact(out)))
+	}
+	if !bucket.IsURL(out) && inModel(ctx, out) {
+		return fault.Input(fmt.Errorf("--out %s is a file of a model, which the output would destroy: name another file", out))
+	}
+	return nil
+}
+
+// readsFrom reports whether the standard input is redirected from a file.
+func (a *app) readsFrom(file os.FileInfo) bool {
+	stdin, ok := a.in.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := stdin.Stat()
+	return err == nil && os.SameFile(info, file)
+}
+
+// inModel reports whether a file belongs to the artifact in its directory, if there is one.
+func inModel(ctx context.Context, path string) bool {
+	dir, name := checkpoint.Split(path, 1)
+	m, err := export.ManifestAt(ctx, dir)
+	return err == nil && m.HasFile(name)
+}
+
+// writePage writes a page to a file that the user has named. It replaces only an empty file, or an earlier page.
+func writePage(page *report.Page, path string) error {
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 {
+		f, err := os.Open(path)
+		if err != nil {
+			return fault.Input(err)
+		}
+		defer f.Close() // read only
+		const headBytes = 4096
+		head, err := io.ReadAll(io.LimitReader(f, headBytes))
+		if err != nil {
+			return err
+		}
+		if !bytes.Contains(head, []byte(" - fathom</title>")) {
+			return fault.Input(fmt.Errorf("%s exists and is not a page of fathom: name another file, or delete it", path))
+		}
+	}
+	return page.WriteFile(path)
+}

@@ -1,0 +1,95 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/ps/export"
+)
+
+// plant writes a file, and returns a check that it is unchanged.
+func plant(t *testing.T, path, text string) (intact func()) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return func() {
+		t.Helper()
+		if now, err := os.ReadFile(path); string(now) != text {
+			t.Fatalf("%s is now %.40q: %v", path, now, err)
+		}
+	}
+}
+
+func TestAnOutputReplacesNoInput(t *testing.T) {
+	t.Parallel()
+	work := t.TempDir()
+	var records strings.Builder
+	records.WriteString("label,user\n")
+	for i := range 600 {
+		fmt.Fprintf(&records, "%d,u%d\n", i*i%7%2, i%13)
+	}
+	input, other := filepath.Join(work, "days", "1.csv"), filepath.Join(work, "other.csv")
+	intact := plant(t, input, records.String())
+	plant(t, other, records.String())
+	if err := os.Symlink(input, filepath.Join(work, "link.csv")); err != nil {
+		t.Fatal(err)
+	}
+	model := exported(t, "spec.data={format: csv, root: "+work+", train: [other.csv], test: [days/1.csv], fields: [{name: user}]}")
+	run := func(line, out string, want int) {
+		t.Helper()
+		a, _, errs := newTestApp(t, nil)
+		if strings.HasSuffix(line, " -") {
+			stdin, err := os.Open(input)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer stdin.Close()
+			a.in = stdin
+		}
+		code := a.execute(append(strings.Fields(line), "--model", model, "--root", work, "--out", out))
+		if code != want || want != 0 && !strings.Contains(errs.String(), "name another file") {
+			t.Errorf("%s --out %s: code %d, errors %q", line, out, code, errs)
+		}
+		intact()
+	}
+	for _, line := range []string{
+		"predict --data days/1.csv",
+		"predict --data days",
+		"predict --data days/*.csv",
+		"predict --data link.csv",
+		"predict --data -",
+		"predict --split test",
+		"predict --data other.csv --explain --background days/1.csv",
+		"evaluate --data days",
+		"embed --field user --data days",
+	} {
+		run(line, input, exitInput)
+	}
+	run("predict --data days", filepath.Join(model, export.ManifestName), exitInput)
+	for range 2 { // an earlier output may be replaced
+		run("predict --data days", filepath.Join(model, "scores.csv"), 0)
+	}
+}
+
+func TestAPageReplacesOnlyAPage(t *testing.T) {
+	t.Parallel()
+	path, page := filepath.Join(t.TempDir(), "runs.html"), &report.Page{Title: "Runs"}
+	for range 2 {
+		if err := writePage(page, path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	intact := plant(t, path, "<title>My marathons</title>")
+	if err := writePage(page, path); exitCode(err) != exitInput {
+		t.Errorf("the error is %v", err)
+	}
+	intact()
+}
