@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -35,6 +36,10 @@ func (a *app) newCertsCreate() *cobra.Command {
 		Short: "Create a certificate authority",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
+			// Its key may be kept elsewhere.
+			if _, err := os.Lstat(filepath.Join(dir, identity.CAFile)); err == nil {
+				return fault.Input(fmt.Errorf("create authority in %s: %w; name another directory with --ca", dir, certs.ErrExists))
+			}
 			if _, err := certs.Create(dir, cluster); err != nil {
 				if errors.Is(err, certs.ErrExists) || errors.Is(err, identity.ErrIdentity) {
 					return fault.Input(err)

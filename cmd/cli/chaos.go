@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -127,7 +126,7 @@ func (a *app) chaos(ctx context.Context, j *job.Job, f *chaosFlags) error {
 		return stopErr
 	}
 	// Nobody needs the servers' data any more; the logs stay.
-	return errors.Join(os.RemoveAll(filepath.Join(dir, chaos.Undisturbed, train.DataDir)), os.RemoveAll(filepath.Join(dir, chaos.Disturbed, train.DataDir)))
+	return errors.Join(train.RemoveClusterData(filepath.Join(dir, chaos.Undisturbed)), train.RemoveClusterData(filepath.Join(dir, chaos.Disturbed)))
 }
 
 // trainFor trains the job on a cluster of its own and returns the last status,

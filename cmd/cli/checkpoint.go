@@ -193,6 +193,9 @@ those is deleted.`,
 				if err != nil && !errors.Is(err, checkpoint.ErrDamaged) {
 					return err
 				}
+				if err != nil && !checkpoint.IsName(name) { // an artifact has a manifest too, and so have many folders of other programs
+					return fault.Input(fmt.Errorf("%s is not a checkpoint: name one that fathom checkpoint list shows, as FOLDER/JOB/STEP", location))
+				}
 				if err := checkpoint.Retire(ctx, b, name); err != nil {
 					return err
 				}

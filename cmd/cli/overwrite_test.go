@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/ps/export"
 )
 
@@ -92,4 +94,35 @@ func TestAPageReplacesOnlyAPage(t *testing.T) {
 		t.Errorf("the error is %v", err)
 	}
 	intact()
+}
+
+func TestARunDeletesOnlyItsClustersData(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	plant(t, filepath.Join(dir, train.JobFile), jobtest.Spec)
+	intact := plant(t, filepath.Join(dir, train.DataDir, "days", "1.csv"), "label\n1\n")
+	if code, _, errs := command(t, nil, "run", "--resume", "--workdir", dir); code != exitInput {
+		t.Errorf("a user's folder is taken for the servers' logs: code %d, errors %q", code, errs)
+	}
+	log := filepath.Join(dir, train.DataDir, "ps-0", "log")
+	plant(t, log, "steps")
+	if err := train.RemoveClusterData(dir); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(log); err == nil {
+		t.Error("the server's log is still there")
+	}
+	intact()
+}
+
+func TestCommandsRefuseForeignFilesWithFamiliarNames(t *testing.T) {
+	t.Parallel()
+	for file, line := range map[string]string{"manifest.json": "checkpoint delete", "ca.crt": "certs create --ca"} {
+		dir := t.TempDir()
+		intact := plant(t, filepath.Join(dir, file), "{}")
+		if code, _, errs := command(t, nil, append(strings.Fields(line), dir)...); code != exitInput || !strings.Contains(errs, dir) {
+			t.Errorf("%s: code %d, errors %q", line, code, errs)
+		}
+		intact()
+	}
 }

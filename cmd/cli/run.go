@@ -318,7 +318,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 		return err
 	}
 	if !f.keep {
-		if err := errors.Join(os.RemoveAll(filepath.Join(dir, train.DataDir)), os.RemoveAll(baselines)); err != nil {
+		if err := errors.Join(train.RemoveClusterData(dir), os.RemoveAll(baselines)); err != nil {
 			return fmt.Errorf("remove the servers' data: %w", err)
 		}
 	}

@@ -24,7 +24,7 @@ func resumeCommand(t *testing.T, f *fakeControl, spec string, args ...string) (c
 		t.Fatal(err)
 	}
 	dir = filepath.Join(t.TempDir(), "work")
-	if err := os.MkdirAll(filepath.Join(dir, train.DataDir), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(dir, train.DataDir, "etcd"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	if err := train.Prepare(j, dir); err != nil {

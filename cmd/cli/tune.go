@@ -222,7 +222,7 @@ func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error
 	t.ClusterSets = append(t.ClusterSets, fmt.Sprint("spec.cluster.workers=", c.Workers), fmt.Sprint("spec.cluster.ps=", c.PS), fmt.Sprint("spec.cluster.replicas=", c.Replicas))
 	if c != t.Layout || len(f.job.sets) > 0 { // the trial that was interrupted begins again
 		t.Layout = c
-		return os.RemoveAll(filepath.Join(t.Dir, train.DataDir))
+		return train.RemoveClusterData(t.Dir)
 	}
 	return nil
 }
@@ -261,7 +261,7 @@ func (a *app) runTrials(ctx context.Context, t *tune.Tuner, f *tuneFlags) (r *tu
 	if err := report.WriteFile(filepath.Join(t.Dir, train.ResultFile), r); err != nil {
 		return nil, err
 	}
-	return r, errors.Join(os.RemoveAll(filepath.Join(t.Dir, train.DataDir)), os.RemoveAll(filepath.Join(t.Dir, train.CheckpointsDir)))
+	return r, errors.Join(train.RemoveClusterData(t.Dir), os.RemoveAll(filepath.Join(t.Dir, train.CheckpointsDir)))
 }
 
 // tuneLocally calls run with a cluster in the working directory, and returns the CPU seconds by role.

@@ -11,6 +11,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -187,6 +188,12 @@ func (m *Manifest) Name() string { return Name(m.Job+"-"+m.Run, m.Step) }
 // Name is the folder of the checkpoint of a job's run at a step. Steps are padded
 // so that the order of names is that of steps.
 func Name(run string, step uint64) string { return fmt.Sprintf("%s/%012d", run, step) }
+
+// folderName matches the results of Name.
+var folderName = regexp.MustCompile(`^[^/]+/[0-9]{12}$`)
+
+// IsName reports whether a folder is named like a checkpoint, as RUN/STEP.
+func IsName(folder string) bool { return folderName.MatchString(folder) }
 
 // envelope is the manifest's file: a checksum around the JSON text.
 type envelope struct {

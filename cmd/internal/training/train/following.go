@@ -69,5 +69,5 @@ func ForgetCluster(dir string) error {
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		return fmt.Errorf("%s has moved while a follower runs in it: stop that first: %w", dir, err)
 	}
-	return os.RemoveAll(filepath.Join(dir, DataDir))
+	return RemoveClusterData(dir)
 }

@@ -41,7 +41,11 @@ func Resume(ctx context.Context, dir string, sets []string, fromCheckpoint bool)
 	if _, err := os.Stat(filepath.Join(dir, ResultFile)); err == nil && !fromCheckpoint {
 		return nil, fault.Input(fmt.Errorf("the run in %s is done", dir))
 	}
-	if _, err := os.Stat(filepath.Join(dir, DataDir)); err == nil && !fromCheckpoint {
+	logs, err := processFolders(filepath.Join(dir, DataDir))
+	if err != nil {
+		return nil, fmt.Errorf("look for the servers' logs: %w", err)
+	}
+	if len(logs) > 0 && !fromCheckpoint {
 		return resumeLogs(ctx, dir, text, sets)
 	}
 	return resumeCheckpoint(ctx, dir, text, sets)
@@ -93,5 +97,5 @@ func resumeCheckpoint(ctx context.Context, dir string, text []byte, sets []strin
 	if err != nil {
 		return nil, err
 	}
-	return &Resumed{Job: j, Restore: location, From: m}, setAside(filepath.Join(dir, DataDir), filepath.Join(dir, asideDir))
+	return &Resumed{Job: j, Restore: location, From: m}, setAside(dir)
 }

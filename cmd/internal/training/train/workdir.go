@@ -1,10 +1,8 @@
 package train
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -77,20 +75,6 @@ func storeAs(j *job.Job, path string) error {
 		_, err := w.Write(j.JSON())
 		return err
 	})
-}
-
-// setAside moves data out of the way, in place of what was there.
-func setAside(data, aside string) error {
-	if _, err := os.Stat(data); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err := os.RemoveAll(aside); err != nil {
-		return fmt.Errorf("set the servers' data aside: %w", err)
-	}
-	if err := os.Rename(data, aside); err != nil {
-		return fmt.Errorf("set the servers' data aside: %w", err)
-	}
-	return nil
 }
 
 // KeepRules has a job that begins with a checkpoint read its data by the rules of the
