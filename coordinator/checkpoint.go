@@ -34,7 +34,7 @@ type checkpoints struct {
 	// attempt is the checkpoint under way; nil: none. requests wait for one, wanted is a
 	// step that the job cannot go on without one of (0: none).
 	attempt  *attempt
-	requests []chan checkpointResult
+	requests []waiter
 	wanted   uint64
 	// failure is why the last one came to nothing, retryAt when an automatic one may be
 	// tried again.
@@ -72,7 +72,7 @@ type attempt struct {
 	reuses bool
 	// committing says that all files are there and the manifest is being written.
 	committing bool
-	waiters    []chan checkpointResult
+	waiters    []waiter
 }
 
 // errNoPlace says that a job has nowhere to put checkpoints.
@@ -196,7 +196,7 @@ func (c *checkpoints) last(now time.Time) time.Time {
 }
 
 // setAttempt replaces the attempt there is; its waiters go with the new one.
-func (c *checkpoints) setAttempt(step uint64, tries int, waiters []chan checkpointResult, now time.Time) {
+func (c *checkpoints) setAttempt(step uint64, tries int, waiters []waiter, now time.Time) {
 	l, r := c.leader, c.run
 	if old := c.attempt; old != nil {
 		waiters = append(waiters, old.waiters...)

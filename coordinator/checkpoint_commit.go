@@ -31,6 +31,7 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 	// Somebody may have deleted files that are used again. Those that new shards are to read may lie in
 	// a folder that only their writer sees.
 	doubted := a.reuses || r.cutting() || r.submitted.Keep
+	pin := slices.ContainsFunc(a.waiters, func(w waiter) bool { return w.pin })
 	l.side.Go(func() {
 		// Once begun it is finished, whoever leads then: the manifest is sound.
 		ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
@@ -44,7 +45,10 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 					return err
 				}
 			}
-			return checkpoint.Commit(ctx, b, m)
+			if err := checkpoint.Commit(ctx, b, m); err != nil || !pin {
+				return err
+			}
+			return checkpoint.Pin(ctx, b, m.Name())
 		})
 		var kept []uint64
 		var outdated []string

@@ -20,9 +20,15 @@ type checkpointResult struct {
 	err  error
 }
 
+// waiter is a request for a checkpoint. pin says that the checkpoint is to stay until a person deletes it.
+type waiter struct {
+	answer chan checkpointResult
+	pin    bool
+}
+
 func (a *attempt) finish(r checkpointResult) {
 	for _, w := range a.waiters {
-		w <- r // capacity 1
+		w.answer <- r // capacity 1
 	}
 	a.waiters = nil
 }
@@ -50,7 +56,7 @@ func (c *control) Checkpoint(ctx context.Context, r *proto.CheckpointRequest) (*
 		if err := mayControl(ctx, e); err != nil {
 			return err
 		}
-		if result, err = l.requestCheckpoint(e); err != nil {
+		if result, err = l.requestCheckpoint(e, r.GetPin()); err != nil {
 			return status.Error(codes.FailedPrecondition, err.Error())
 		}
 		return nil
@@ -83,7 +89,7 @@ func (c *control) Checkpoint(ctx context.Context, r *proto.CheckpointRequest) (*
 
 // requestCheckpoint asks for a checkpoint as soon as possible; the channel gets
 // the one answer.
-func (l *leader) requestCheckpoint(e *entry) (<-chan checkpointResult, error) {
+func (l *leader) requestCheckpoint(e *entry, pin bool) (<-chan checkpointResult, error) {
 	r := l.active()
 	switch {
 	case r == nil || r.entry != e:
@@ -95,10 +101,10 @@ func (l *leader) requestCheckpoint(e *entry) (<-chan checkpointResult, error) {
 	}
 	result := make(chan checkpointResult, 1)
 	c := r.checkpoints
-	if a := c.attempt; a != nil && !a.reached.IsZero() {
-		a.waiters = append(a.waiters, result) // it is as good as done
+	if a := c.attempt; a != nil && !a.reached.IsZero() && !(pin && a.committing) { // a commit has decided on its pin
+		a.waiters = append(a.waiters, waiter{result, pin}) // it is as good as done
 	} else {
-		c.requests = append(c.requests, result)
+		c.requests = append(c.requests, waiter{result, pin})
 	}
 	l.poke()
 	return result, nil
@@ -120,7 +126,7 @@ func (l *leader) checkpointLate(ctx context.Context, e *entry, dir string) (stri
 		c := r.checkpoints
 		if !ordered && now.Sub(l.elected) > nodeTTL { // by then the servers have reported to a new leader
 			r.job.Spec.Checkpoint.Dir = cmp.Or(r.job.Spec.Checkpoint.Dir, dir)
-			c.setAttempt(r.position.lastStep, 0, []chan checkpointResult{result}, now)
+			c.setAttempt(r.position.lastStep, 0, []waiter{{answer: result}}, now)
 			c.late, c.attempt.reached, ordered = true, now, true
 		}
 		if a := c.attempt; ordered && a != nil && !a.committing && slices.Contains(a.writers, "") && now.Sub(a.begun) > serverPatience {

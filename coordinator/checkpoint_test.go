@@ -156,7 +156,7 @@ func TestCheckpointNow(t *testing.T) {
 		ctl := c.control("c0")
 		name := submit(t, ctl, spec(t, "now", into(dir, func(j *job.Job) { j.Spec.Train.Epochs = 10 })))
 		await(t, ctl, name, func(s *proto.JobStatus) bool { return s.GetStep() > 2 })
-		info, err := ctl.Checkpoint(t.Context(), name)
+		info, err := ctl.Checkpoint(t.Context(), &proto.CheckpointRequest{Job: name})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -167,7 +167,7 @@ func TestCheckpointNow(t *testing.T) {
 		// A writer dies after the order: another replica takes over.
 		result := make(chan error, 1)
 		go func() {
-			_, err := ctl.Checkpoint(context.Background(), name)
+			_, err := ctl.Checkpoint(context.Background(), &proto.CheckpointRequest{Job: name})
 			result <- err
 		}()
 		time.Sleep(500 * time.Millisecond) // virtual: the order is out
@@ -177,6 +177,34 @@ func TestCheckpointNow(t *testing.T) {
 		}
 		if got := steps(manifests(t, dir)); len(got) != 2 {
 			t.Errorf("checkpoints %v", got)
+		}
+	})
+}
+
+func TestLaterCheckpointsDisplaceNoPinnedOne(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *cluster) {
+		dir := t.TempDir()
+		c.coordinator("c0")
+		c.servers("c0")
+		c.worker("worker-0", simWorker{digest: "d", stepMs: 1000}, "c0")
+		ctl := c.control("c0")
+		name := submit(t, ctl, spec(t, "pinned", into(dir, func(j *job.Job) {
+			j.Spec.Train.Epochs = 10
+			j.Spec.Checkpoint.Keep = 1
+		})))
+		await(t, ctl, name, func(s *proto.JobStatus) bool { return s.GetStep() > 2 })
+		var made []uint64
+		for _, pin := range []bool{true, false, false} {
+			info, err := ctl.Checkpoint(t.Context(), &proto.CheckpointRequest{Job: name, Pin: pin})
+			if err != nil {
+				t.Fatal(err)
+			}
+			made = append(made, info.GetStep())
+			await(t, ctl, name, func(s *proto.JobStatus) bool { return s.GetStep() > info.GetStep() })
+		}
+		await(t, ctl, name, inPhase(proto.Phase_PHASE_DONE))
+		if got, want := steps(manifests(t, dir)), []uint64{made[0], made[2]}; !slices.Equal(got, want) {
+			t.Errorf("the checkpoints are those of the steps %v, want %v", got, want)
 		}
 	})
 }
@@ -196,7 +224,7 @@ func TestCheckpointThatCannotBeWritten(t *testing.T) {
 		ctl := c.control("c0")
 		name := submit(t, ctl, spec(t, "full", into(t.TempDir(), func(j *job.Job) { j.Spec.Train.Epochs = 10 })))
 		await(t, ctl, name, func(s *proto.JobStatus) bool { return s.GetStep() > 2 })
-		if _, err := ctl.Checkpoint(t.Context(), name); err == nil || !strings.Contains(err.Error(), "no space left on device") {
+		if _, err := ctl.Checkpoint(t.Context(), &proto.CheckpointRequest{Job: name}); err == nil || !strings.Contains(err.Error(), "no space left on device") {
 			t.Errorf("error %v", err)
 		}
 		s := await(t, ctl, name, inPhase(proto.Phase_PHASE_DONE)) // the training is not disturbed
@@ -216,7 +244,7 @@ func TestCheckpointIsRefused(t *testing.T) {
 		await(t, ctl, name, func(s *proto.JobStatus) bool { return s.GetStep() > 2 })
 		refused := func(want string) {
 			t.Helper()
-			if _, err := ctl.Checkpoint(t.Context(), name); err == nil || !strings.Contains(err.Error(), want) {
+			if _, err := ctl.Checkpoint(t.Context(), &proto.CheckpointRequest{Job: name}); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("error %v, want %q", err, want)
 			}
 		}

@@ -104,7 +104,7 @@ func (l *leader) keepOnly(ctx context.Context, e *entry, kept string) error {
 	if len(spare) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 		defer cancel()
-		if err := stored.With(ctx, j.Spec.Checkpoint.Dir, func(b checkpoint.Bucket) error { return checkpoint.Retire(ctx, b, spare...) }); err != nil {
+		if err := stored.With(ctx, j.Spec.Checkpoint.Dir, func(b checkpoint.Bucket) error { return stored.Retire(ctx, b, spare...) }); err != nil {
 			return err
 		}
 	}
@@ -116,7 +116,7 @@ func (l *leader) keepOnly(ctx context.Context, e *entry, kept string) error {
 			p.kept = kept
 			p.status.Checkpoints = left
 			if kept == keptNothing {
-				p.status.CheckpointError = fmt.Sprintf("its checkpoints were deleted, because the coordinator keeps those of a person's last %d jobs (--keep-jobs)", l.keepJobs)
+				p.status.CheckpointError = fmt.Sprintf("its checkpoints were deleted unless they are pinned, because the coordinator keeps those of a person's last %d jobs (--keep-jobs)", l.keepJobs)
 			}
 		}), nil
 	})

@@ -1311,7 +1311,8 @@ func (x *Resharding) GetServers() uint32 {
 
 type CheckpointRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"` // empty: the newest
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`  // empty: the newest
+	Pin           bool                   `protobuf:"varint,2,opt,name=pin,proto3" json:"pin,omitempty"` // the checkpoint stays until a person deletes it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1351,6 +1352,13 @@ func (x *CheckpointRequest) GetJob() string {
 		return x.Job
 	}
 	return ""
+}
+
+func (x *CheckpointRequest) GetPin() bool {
+	if x != nil {
+		return x.Pin
+	}
+	return false
 }
 
 // CheckpointInfo is a checkpoint that exists.
@@ -7107,9 +7115,10 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\rSTATE_FORMING\x10\x01\x12\x0e\n" +
 	"\n" +
 	"STATE_DONE\x10\x02\x12\x10\n" +
-	"\fSTATE_FAILED\x10\x03\"%\n" +
+	"\fSTATE_FAILED\x10\x03\"7\n" +
 	"\x11CheckpointRequest\x12\x10\n" +
-	"\x03job\x18\x01 \x01(\tR\x03job\"\xbb\x01\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
+	"\x03pin\x18\x02 \x01(\bR\x03pin\"\xbb\x01\n" +
 	"\x0eCheckpointInfo\x12\x1a\n" +
 	"\blocation\x18\x01 \x01(\tR\blocation\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\x04R\x04step\x12\x1d\n" +

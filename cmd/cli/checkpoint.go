@@ -33,10 +33,10 @@ it names a folder of checkpoints, the newest one is used.`,
 func (a *app) newCheckpointCreate() *cobra.Command {
 	return a.controlCommand(&cobra.Command{
 		Use:   "create [JOB]",
-		Short: "Create a checkpoint of a running job, and wait until it is written",
+		Short: "Create a checkpoint of a running job, which stays until you delete it",
 		Args:  cobra.MaximumNArgs(1),
 	}, func(ctx context.Context, c client.API, o output, job string) error {
-		info, err := c.Checkpoint(ctx, job)
+		info, err := c.Checkpoint(ctx, &proto.CheckpointRequest{Job: job, Pin: true})
 		if err != nil {
 			return err
 		}
@@ -195,6 +195,9 @@ those is deleted.`,
 				}
 				if err != nil && !checkpoint.IsName(name) { // an artifact has a manifest too, and so have many folders of other programs
 					return fault.Input(fmt.Errorf("%s is not a checkpoint: name one that fathom checkpoint list shows, as FOLDER/JOB/STEP", location))
+				}
+				if err := checkpoint.Unpin(ctx, b, name); err != nil {
+					return err
 				}
 				if err := checkpoint.Retire(ctx, b, name); err != nil {
 					return err

@@ -207,7 +207,7 @@ func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source
 		return nil, fault.Input(fmt.Errorf("job %s has no trained model: it is %s; export its newest checkpoint with --checkpoint", s.GetJob(), report.Phase(s.GetPhase())))
 	}
 	// Training continues on the servers, so only a checkpoint has a consistent state.
-	info, err := c.Checkpoint(ctx, client.NameOf(s))
+	info, err := c.Checkpoint(ctx, &proto.CheckpointRequest{Job: client.NameOf(s)})
 	if err != nil {
 		return nil, err
 	}

@@ -52,8 +52,8 @@ func (f *fakeControl) Restore(_ context.Context, spec []byte, location string) (
 	return "small", f.err
 }
 
-func (f *fakeControl) Checkpoint(_ context.Context, job string) (*proto.CheckpointInfo, error) {
-	return &proto.CheckpointInfo{Location: "/checkpoints/" + job + "-00/7", Step: 7, StateHash: "ab", Bytes: 2048}, errors.Join(f.err, f.checkpointErr)
+func (f *fakeControl) Checkpoint(_ context.Context, request *proto.CheckpointRequest) (*proto.CheckpointInfo, error) {
+	return &proto.CheckpointInfo{Location: "/checkpoints/" + request.GetJob() + "-00/7", Step: 7, StateHash: "ab", Bytes: 2048}, errors.Join(f.err, f.checkpointErr)
 }
 
 func (f *fakeControl) Groups(context.Context, string) (*proto.GroupsReply, error) {

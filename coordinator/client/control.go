@@ -45,7 +45,7 @@ type Control struct {
 type API interface {
 	Submit(ctx context.Context, spec []byte) (string, error)
 	Restore(ctx context.Context, spec []byte, location string) (string, error)
-	Checkpoint(ctx context.Context, job string) (*proto.CheckpointInfo, error)
+	Checkpoint(ctx context.Context, request *proto.CheckpointRequest) (*proto.CheckpointInfo, error)
 	Groups(ctx context.Context, job string) (*proto.GroupsReply, error)
 	List(ctx context.Context) ([]*proto.JobStatus, error)
 	Status(ctx context.Context, job string) (*proto.JobStatus, error)
@@ -196,8 +196,8 @@ func (c *Control) submitted(ctx context.Context, cc services, spec []byte) (stri
 
 // Checkpoint makes a checkpoint of a job that trains and returns it when it
 // exists; the empty name means the newest job.
-func (c *Control) Checkpoint(ctx context.Context, job string) (*proto.CheckpointInfo, error) {
-	return ask(ctx, c, "make checkpoint", services.Checkpoint, &proto.CheckpointRequest{Job: job})
+func (c *Control) Checkpoint(ctx context.Context, request *proto.CheckpointRequest) (*proto.CheckpointInfo, error) {
+	return ask(ctx, c, "make checkpoint", services.Checkpoint, request)
 }
 
 // Reshard asks for a job to have so many shards, or with 0 as many as suit the cluster. The answer comes

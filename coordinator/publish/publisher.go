@@ -215,13 +215,15 @@ func deleteRun(ctx context.Context, b checkpoint.Bucket, run string) error {
 	all = slices.DeleteFunc(all, func(e checkpoint.Entry) bool { return e.Manifest == nil })
 	slices.SortFunc(all, func(x, y checkpoint.Entry) int { return x.Manifest.Created.Compare(y.Manifest.Created) })
 	last := map[string]string{} // the run that has used a folder last
+	pinned := map[string]bool{} // the folders that a pinned checkpoint needs
 	for _, e := range all {
 		if j, err := job.FromJSON(e.Manifest.Spec); err == nil && j.Spec.Data.Events != nil { // what cannot be read stays
 			last[j.EventsFolder()] = e.Manifest.Job + "-" + e.Manifest.Run
+			pinned[j.EventsFolder()] = pinned[j.EventsFolder()] || e.Pinned
 		}
 	}
 	for folder, user := range last {
-		if user == run {
+		if user == run && !pinned[folder] {
 			err = errors.Join(err, checkpoint.Delete(ctx, b, artifact.CheckpointsDir+"/"+folder))
 		}
 	}

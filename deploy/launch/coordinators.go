@@ -168,6 +168,6 @@ func Checkpoint(ctx context.Context, c client.API) (name, location string, err e
 	if j.Spec.Checkpoint.Dir == "" {
 		return s.GetJob(), "", nil
 	}
-	made, err := c.Checkpoint(ctx, s.GetJob())
+	made, err := c.Checkpoint(ctx, &proto.CheckpointRequest{Job: s.GetJob()})
 	return s.GetJob(), made.GetLocation(), err
 }

@@ -11,6 +11,8 @@ import (
 
 	"encoding/binary"
 	"hash/crc32"
+
+	"github.com/fathom-train/fathom/proto"
 )
 
 // run lets the schedule happen and returns when everything is whole again.
@@ -160,7 +162,7 @@ func (c *cluster) inject(f fault) (undo func()) {
 		c.reshard(rng)
 	case "checkpoint":
 		c.ask(func(ctx context.Context) error {
-			info, err := c.ctl.Checkpoint(ctx, "")
+			info, err := c.ctl.Checkpoint(ctx, &proto.CheckpointRequest{})
 			if err == nil {
 				c.checkpoint.Store(info)
 			}

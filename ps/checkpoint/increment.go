@@ -128,7 +128,7 @@ func Retire(ctx context.Context, b Bucket, folders ...string) error {
 	needed, remains := map[string]bool{}, map[string]bool{}
 	var freed []string
 	for _, e := range all {
-		remains[e.Name] = !retired(e.Name)
+		remains[e.Name] = e.Pinned || !retired(e.Name)
 		if e.Manifest == nil {
 			continue
 		}

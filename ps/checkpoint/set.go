@@ -24,6 +24,7 @@ type Entry struct {
 	Name     string    // folder
 	Manifest *Manifest // nil when it cannot be used
 	Err      error     // why not
+	Pinned   bool      // see Pin
 }
 
 // List returns all checkpoints below the bucket's root, oldest first by run and
@@ -35,12 +36,14 @@ func List(ctx context.Context, b Bucket) ([]Entry, error) {
 		return nil, err
 	}
 	var all []Entry
+	pinned := pinsAmong(names)
 	for _, n := range names {
 		folder, file := path.Split(n)
 		if file != ManifestName {
 			continue
 		}
 		e := Entry{Name: strings.TrimSuffix(folder, "/")}
+		e.Pinned = pinned[e.Name]
 		e.Manifest, e.Err = ReadManifest(ctx, b, e.Name)
 		if errors.Is(e.Err, ErrNone) {
 			continue // deleted meanwhile
@@ -105,7 +108,7 @@ func contents(ctx context.Context, b Bucket, folder string) (files, folders []st
 	return files, nil, err
 }
 
-// DeleteExcept deletes all files below a folder that are not kept. Manifests go first: a checkpoint loses nothing before
+// DeleteExcept deletes all files below a folder that are neither kept nor pinned. Manifests go first: a checkpoint loses nothing before
 // it ceases to exist. Folders go last and from the inside out, because Azure refuses to delete one that is not empty.
 func DeleteExcept(ctx context.Context, b Bucket, folder string, keep func(name string) bool) error {
 	files, folders, err := contents(ctx, b, folder)
@@ -113,9 +116,10 @@ func DeleteExcept(ctx context.Context, b Bucket, folder string, keep func(name s
 		return err
 	}
 	var manifests, others []string
+	pinned := pinsAmong(files)
 	for _, name := range files {
 		switch {
-		case keep(name):
+		case keep(name) || pinned.cover(name):
 			folders = slices.DeleteFunc(folders, func(f string) bool { return strings.HasPrefix(name, strings.TrimSuffix(f, "/")+"/") })
 		case path.Base(name) == ManifestName:
 			manifests = append(manifests, name)

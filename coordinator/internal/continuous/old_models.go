@@ -128,6 +128,6 @@ func (f *follower) removeRuns(ctx context.Context, folder, job string, runs []st
 			}
 		}
 		slices.Sort(runs)
-		return checkpoint.Retire(ctx, b, slices.Compact(runs)...)
+		return stored.Retire(ctx, b, slices.Compact(runs)...)
 	})
 }

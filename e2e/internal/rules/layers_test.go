@@ -101,7 +101,7 @@ var layers = map[string][]string{
 	"coordinator/store":            {"proto/identity"},
 	"coordinator/client":           {"proto"},
 
-	"coordinator/internal/stored":     {"ps/checkpoint"},
+	"coordinator/internal/stored":     {"coordinator/job", "ps/checkpoint"},
 	"coordinator/internal/tracetest":  {"coordinator/store"},
 	"coordinator/internal/errand":     {"coordinator/frontier", "coordinator/internal/stored", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export"},
 	"coordinator/internal/continuous": {"proto/text/unicode15", "coordinator/internal/errand", "coordinator/internal/corrections", "proto/fault", "coordinator/internal/tracetest", "coordinator/frontier", "proto/text/show", "ps/export", "ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},

@@ -1,0 +1,31 @@
+package stored
+
+import (
+	"context"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+)
+
+// Retire is checkpoint.Retire, and also leaves the records of an event log that a pinned checkpoint needs.
+func Retire(ctx context.Context, b checkpoint.Bucket, folders ...string) error {
+	all, err := checkpoint.List(ctx, b)
+	if err != nil {
+		return err
+	}
+	folders = slices.Clone(folders)
+	for _, e := range all {
+		if !e.Pinned || e.Manifest == nil {
+			continue
+		}
+		j, err := job.FromJSON(e.Manifest.Spec)
+		if err != nil {
+			return err
+		}
+		if j.Spec.Data.Events != nil {
+			folders = slices.DeleteFunc(folders, func(folder string) bool { return folder == j.EventsFolder() })
+		}
+	}
+	return checkpoint.Retire(ctx, b, folders...)
+}
