@@ -92,6 +92,9 @@ func (c *control) Submit(ctx context.Context, r *proto.SubmitRequest) (*proto.Su
 		if err := l.checkName(callerOf(ctx), j.Metadata.Name); err != nil {
 			return nil, err
 		}
+		if err := l.checkOnlyCopy(j.Metadata.Name); err != nil && a.Keep {
+			return nil, err
+		}
 		a.resumes = a.source == nil && l.find(j.Metadata.Name).interrupted()
 		w, err := l.submit(a, now)
 		if err == nil {
@@ -130,14 +133,20 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 			return nil, err
 		}
 	}
-	asked.Expires = l.checkpointDir != "" && cmp.Or(j.Spec.Checkpoint.Dir, l.checkpointDir) == l.checkpointDir
+	usual := l.checkpointDir
+	if asked.Keep = r.GetKeep(); asked.Keep {
+		usual = cmp.Or(usual, l.localDir)
+		if j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, usual); j.Spec.Checkpoint.Dir == "" {
+			return nil, fmt.Errorf("the next job would destroy this job's model, because %w", errNoPlace)
+		}
+	}
+	asked.Expires = usual != "" && cmp.Or(j.Spec.Checkpoint.Dir, usual) == usual
 	a, err := l.admit(ctx, j, r.GetRestore())
 	if err != nil {
 		return nil, err
 	}
 	a.run = r.GetRun()
 	a.submission = asked
-	a.Keep = r.GetKeep() && a.job.Spec.Checkpoint.Dir != ""
 	if a.before != nil {
 		a.Source = a.before.origin.Location
 	}

@@ -51,6 +51,8 @@ type leader struct {
 	replaceAfter  time.Duration
 	oneVersion    bool   // see Config
 	checkpointDir string // likewise
+	localDir      string // likewise
+	initial       []byte // Config.Submit
 	allowed       Places // likewise
 	keepJobs      int    // likewise
 	// relays is Config.Relays.
@@ -122,6 +124,8 @@ func newLeader(ctx context.Context, s *Service, rights store.Leadership) (*leade
 	l.replaceAfter, l.oneVersion, l.metricsAddress, l.draining = s.replaceAfter, s.oneVersion, s.metricsAddress, make(map[string]bool)
 	l.publisher = s.publisher
 	l.checkpointDir = s.checkpointDir
+	l.localDir = s.localDir
+	l.initial = s.initial
 	l.allowed = s.allowed
 	l.keepJobs = s.keepJobs
 	drained, err := s.store.Range(ctx, l.keys.drained(""))

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -282,17 +285,25 @@ func (l *leader) warnings(e *entry, j *job.Job, now time.Time) (all []string) {
 	for _, owner := range l.namesakes(e.name, e.submitted.Owner) {
 		all = append(all, fmt.Sprintf("%s has a job of the same name, which you now reach as %s/%s", owner, owner, e.name))
 	}
-	if j.Spec.Checkpoint.Dir == "" {
-		all = append(all, "the model of this job will be lost when the next job begins: export it before that, or keep it with --publish, spec.checkpoint.dir or the coordinator's --checkpoint-dir")
-	}
-	for _, before := range l.entries {
-		r := l.hosted()
-		held := r != nil && r.entry == before && before.unsaved()
-		if before != e && (held || !before.ended() && before.savesNothing()) {
-			return append(all, fmt.Sprintf("this job will replace the model of job %s, of which no checkpoint is kept", before.name))
-		}
-	}
 	return all
+}
+
+// checkOnlyCopy refuses a job that would take the servers from the job that the coordinator was started with, if they have or
+// will have the only copy of that model. No other job needs this: submit and restore give theirs a checkpoint.
+func (l *leader) checkOnlyCopy(name string) error {
+	if l.initial == nil {
+		return nil
+	}
+	j, err := job.FromJSON(l.initial)
+	if err != nil {
+		return err
+	}
+	first, r := l.find(j.Metadata.Name), l.hosted()
+	if first == nil || !(r != nil && r.entry == first && first.unsaved() || !first.ended() && first.savesNothing()) {
+		return nil
+	}
+	return status.Errorf(codes.InvalidArgument, "job %s would destroy the model of job %s, of which no checkpoint is kept: "+
+		"export that model, and then start the coordinator without --submit, or use another cluster", name, first.name)
 }
 
 // savesNothing reports whether a job has no place for checkpoints.

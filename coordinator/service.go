@@ -84,6 +84,7 @@ type Service struct {
 	replaceAfter  time.Duration
 	oneVersion    bool
 	checkpointDir string // see Config
+	localDir      string // likewise
 	allowed       Places // likewise
 	keepJobs      int    // likewise
 	// metricsAddress: see Config.
@@ -121,6 +122,7 @@ func New(cfg Config) (*Service, error) {
 	s := &Service{keys: keys{cfg.Cluster}, identity: cfg.Identity, log: cfg.Logger, initial: cfg.Submit, follows: cfg.Follow, store: cfg.Store, listener: cfg.Listener, replaceAfter: cfg.ReplaceAfter, oneVersion: cfg.OneVersion, metricsAddress: cfg.MetricsAddress, surroundings: cfg.Surroundings, publisher: cfg.Publisher, chainedRows: cfg.ChainedRows}
 	s.relays = cfg.Relays
 	s.checkpointDir = cfg.CheckpointDir
+	s.localDir = cfg.LocalDir
 	s.allowed = cfg.Allowed
 	s.keepJobs = cfg.KeepJobs
 	if cfg.Publish != "" {

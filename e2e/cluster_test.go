@@ -52,7 +52,7 @@ func TestClusterStartedByHand(t *testing.T) {
 	client, peer, address := "https://"+next(), "https://"+next(), next()
 	issue := authority(t, host)
 	start(t, nil, "etcd", "--name", "etcd", "--data-dir", t.TempDir(), "--client-url", client, "--peer-url", peer, "--credentials", issue("etcd", "etcd"))
-	start(t, nil, "coordinator", "--name", "c", "--listen", address, "--etcd", client, "--credentials", issue("coordinator", "c"))
+	start(t, nil, "coordinator", "--name", "c", "--listen", address, "--etcd", client, "--checkpoint-dir", t.TempDir(), "--credentials", issue("coordinator", "c"))
 	start(t, nil, "ps", "--name", "ps-0", "--listen", next(), "--data-dir", t.TempDir(), "--coordinator", address, "--credentials", issue("ps", "ps-0"))
 
 	at := []string{"--coordinator", address, "--credentials", issue("admin", "me")}

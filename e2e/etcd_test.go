@@ -148,7 +148,7 @@ func (c *etcdCluster) member(i, knownBy int) etcdMember {
 func (c *etcdCluster) ask(args ...string) string {
 	c.t.Helper()
 	address := c.next()
-	coordinator := start(c.t, nil, "coordinator", "--name", "c", "--listen", address, "--etcd", strings.Join(c.clients, ","), "--credentials", c.issue("coordinator", "c"))
+	coordinator := start(c.t, nil, "coordinator", "--name", "c", "--listen", address, "--etcd", strings.Join(c.clients, ","), "--checkpoint-dir", c.t.TempDir(), "--credentials", c.issue("coordinator", "c"))
 	at := []string{"--coordinator", address, "--credentials", c.issue("admin", "ann")}
 	awaitLeader(c.t, at)
 	out, _ := cli(c.t, 0, append(args, at...)...)

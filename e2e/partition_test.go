@@ -165,7 +165,7 @@ func TestEtcdMembersAndPartitions(t *testing.T) {
 		etcd = append(etcd, start(t, nil, args[i]...))
 	}
 	address := next()
-	start(t, nil, "coordinator", "--name", "c", "--listen", address, "--etcd", strings.Join(clients, ","), "--credentials", issue("coordinator", "c"))
+	start(t, nil, "coordinator", "--name", "c", "--listen", address, "--etcd", strings.Join(clients, ","), "--checkpoint-dir", t.TempDir(), "--credentials", issue("coordinator", "c"))
 	var proxies []*proxy
 	for _, name := range []string{"ps-0", "ps-1", "ps-2"} {
 		at := next()

@@ -269,7 +269,7 @@ type SubmitRequest struct {
 	// run is a random number that the client draws once for all its attempts: one
 	// whose job is stored already succeeds without effect. 0: the coordinator draws it.
 	Run uint64 `protobuf:"fixed64,3,opt,name=run,proto3" json:"run,omitempty"`
-	// keep asks for a checkpoint of the trained model, if the job or the coordinator has a place for one.
+	// keep asks for a checkpoint of the trained model. The job is refused unless it or the coordinator has a place for one.
 	Keep          bool   `protobuf:"varint,4,opt,name=keep,proto3" json:"keep,omitempty"`
 	Publish       string `protobuf:"bytes,5,opt,name=publish,proto3" json:"publish,omitempty"` // the model store that the trained model goes to; empty: none
 	unknownFields protoimpl.UnknownFields

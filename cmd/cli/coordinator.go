@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -23,6 +24,10 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 )
+
+// localCheckpointsDir keeps the models of a cluster on one machine that has no --checkpoint-dir. It lies beside the data of the
+// embedded etcd, or else in the current directory.
+const localCheckpointsDir = "fathom-checkpoints"
 
 func (a *app) newCoordinator() *cobra.Command {
 	var (
@@ -72,6 +77,12 @@ func (a *app) newCoordinator() *cobra.Command {
 				}
 				if err := secureStore(&cfg, etcdDir); err != nil {
 					return nil, nil, err
+				}
+				if loopback(cfg.Listen) && loopback(cfg.Advertise) { // no other machine can join
+					var err error
+					if cfg.LocalDir, err = filepath.Abs(filepath.Join(filepath.Dir(filepath.Clean(etcdData)), localCheckpointsDir)); err != nil {
+						return nil, nil, err
+					}
 				}
 				launched, repeatable := manifest.JobOfWorkers(workers)
 				cfg.OneVersion = repeatable // nobody else stops the workers for an upgrade

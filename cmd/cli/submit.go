@@ -48,7 +48,7 @@ func (a *app) newSubmit() *cobra.Command {
 			if flags.publish != "" && len(j.PerSeed()) > 1 {
 				return fault.Input(errors.New("--publish takes one model, and spec.train.seeds trains several: give one seed"))
 			}
-			a.tellOf(j, train.ClusterNotices(j, given, flags.publish != ""))
+			a.tellOf(j, train.ClusterNotices(j, given, true)) // a job without a place is refused
 			return a.withControl(&f, func(c client.API) error {
 				for _, one := range j.PerSeed() {
 					if err := a.submit(cmd.Context(), c, train.OnStandingCluster(one, given), flags.publish, f.output); err != nil {

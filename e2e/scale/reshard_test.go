@@ -83,11 +83,11 @@ func TestShardsGrowBeforeAServerIsFull(t *testing.T) {
 	tier.CI(t)
 	records := sized(8192, 100_000)
 	limit := records * 2 * 3200 * 9 / 10 // a little less than all rows take
-	c := startCluster(t, shape{servers: 3, workers: 1, adjust: func(role, _ string, cmd *exec.Cmd) {
-		if role == "ps" {
-			cmd.Args = append(cmd.Args, "--memory-limit", fmt.Sprint(limit))
-		}
-	}})
+	start := func(coordinatorFlags ...string) *cluster {
+		flags := map[string][]string{"ps": {"--memory-limit", fmt.Sprint(limit)}, "coordinator": coordinatorFlags}
+		return startCluster(t, shape{servers: 3, workers: 1, adjust: func(role, _ string, cmd *exec.Cmd) { cmd.Args = append(cmd.Args, flags[role]...) }})
+	}
+	c := start()
 	c.submit(growing(t, "wide", records), "--set", "spec.cluster.shards=3")
 	want := c.result("wide").ModelHash
 
@@ -99,8 +99,9 @@ func TestShardsGrowBeforeAServerIsFull(t *testing.T) {
 	}
 	t.Logf("with a limit of %.0f MB: %+v, of %d steps", mb(int64(limit)), r, records/64)
 
-	// Without a place for the checkpoint the same job does not fit.
-	c.submit(growing(t, "stuck", records), "--set", "spec.checkpoint=null")
+	// Without a place for the checkpoint the same job does not fit. Only a coordinator's own job can lack one.
+	stuck := process.WriteFile(t, "job.yaml", growing(t, "stuck", records))
+	c = start("--submit", stuck, "--set", "spec.checkpoint=null", "--set", "spec.cluster.ps=3", "--set", "spec.cluster.workers=1")
 	p := process.Start(t, c.command("cli", "watch", "stuck", "--coordinator", c.address()))
 	if code := p.Wait(patience()); code == 0 || !strings.Contains(p.Stderr.String()+p.Stdout.String(), "at least as many shards") {
 		t.Errorf("exit code %d:\n%s%s", code, p.Stdout.String(), p.Stderr.String())

@@ -99,8 +99,13 @@ func (c team) holds(name string) {
 
 func TestAFinishedModelOutlivesJobsThatNeverTrain(t *testing.T) {
 	withTeam(t, func(*cluster) {}, func(c team) {
-		c.contains(c.submit("first", func(s *job.Spec) { s.Checkpoint.Dir = "" }), "will be lost")
-		c.contains(c.submit("mistyped", func(s *job.Spec) { s.Data.Train = []string{"trian.csv"} }), "will replace the model of job first")
+		c.change = func(j *job.Job) {
+			j.Metadata.Name = "first"
+			j.Spec.Checkpoint.Dir = ""
+		}
+		_, err := c.ctl.Submit(c.t.Context(), c.small(2)) // without Keep, as a program does that exports the model itself
+		must(c.t, err)
+		c.submit("mistyped", func(s *job.Spec) { s.Data.Train = []string{"trian.csv"} })
 		failed := c.reaches("mistyped", proto.Phase_PHASE_FAILED)
 		if took := time.Duration(failed.GetEndedUnixNano() - failed.GetStartedUnixNano()); took > time.Second || !failed.GetErrorIsInput() {
 			t.Errorf("bad data have failed the job after %s: %v", took, failed)

@@ -16,7 +16,7 @@ func TestAPinnedCheckpointStaysWithItsBases(t *testing.T) {
 	defer b.Close()
 	full := commit(t, b, 1)
 	pinned := extend(t, b, full)
-	needed := slices.DeleteFunc(names(t, b), func(name string) bool { 
+	needed := slices.DeleteFunc(names(t, b), func(name string) bool {
 		return path.Dir(name) == full.Name() && name != pinned.Files[1].Bases[0].Name
 	})
 	if err := Pin(ctx, b, pinned.Name()); err != nil {
