@@ -114,7 +114,7 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 	if err := confined.check(j, r); err != nil {
 		return nil, err
 	}
-	asked := submission{Publish: r.GetPublish(), Owner: callerOf(ctx).Name, Fence: confined.fence()}
+	asked := submission{Publish: r.GetPublish(), Trial: r.GetTrial(), Owner: callerOf(ctx).Name, Fence: confined.fence()}
 	ctx = bucket.Confine(ctx, asked.Fence)
 	var err error
 	if asked.Open, err = openSizesOf(r.GetSpec()); err != nil {

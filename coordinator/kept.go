@@ -23,6 +23,10 @@ const (
 	keptNothing = "nothing"
 )
 
+// trialsKept is how many of a person's trials keep their models. A tuning exports each one before it submits the next, so this
+// is enough for several tunings at once.
+const trialsKept = 10
+
 // needs reports whether a job that has yet to end or to be published continues from a model, or from any checkpoint in a run's
 // folder. It goes by the last element, because people reach one store by several paths.
 func (l *leader) needs(location string) bool {
@@ -62,14 +66,18 @@ func (e *entry) occupies() bool {
 
 // tendKept begins to delete the checkpoints that are due, for one job at a time. The caller holds mu.
 func (l *leader) tendKept(ctx context.Context, now time.Time) {
-	newer := map[string]int{}
+	jobs, trials := map[string]int{}, map[string]int{} // the numbers of newer ones, by owner
 	for _, e := range slices.Backward(l.entries) {
 		if l.tidying || !e.occupies() {
 			continue
 		}
+		newer, most := jobs, l.keepJobs
+		if e.submitted.Trial {
+			newer, most = trials, trialsKept
+		}
 		newer[e.submitted.Owner]++
 		kept := keptModel
-		if l.keepJobs > 0 && newer[e.submitted.Owner] > l.keepJobs {
+		if l.keepJobs > 0 && newer[e.submitted.Owner] > most {
 			kept = keptNothing
 		} else if e.position.kept != "" || e.phase() != proto.Phase_PHASE_DONE {
 			continue
@@ -115,7 +123,9 @@ func (l *leader) keepOnly(ctx context.Context, e *entry, kept string) error {
 		return l.setPosition(e, now, func(p *position) {
 			p.kept = kept
 			p.status.Checkpoints = left
-			if kept == keptNothing {
+			if kept == keptNothing && e.submitted.Trial {
+				p.status.CheckpointError = "its checkpoints were deleted, because it is an old trial of a tuning"
+			} else if kept == keptNothing {
 				p.status.CheckpointError = fmt.Sprintf("its checkpoints were deleted unless they are pinned, because the coordinator keeps those of a person's last %d jobs (--keep-jobs)", l.keepJobs)
 			}
 		}), nil

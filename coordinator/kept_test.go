@@ -1,8 +1,10 @@
 package coordinator
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
@@ -37,4 +39,23 @@ func TestAModelIsKeptOrItsJobIsRefused(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTrialsDisplaceOnlyTrials(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *cluster) {
+		ctl, _ := c.fresh(Config{CheckpointDir: t.TempDir(), KeepJobs: 1}, "d")
+		for i := range 1 + trialsKept + 1 {
+			name := fmt.Sprint("job-", i)
+			if _, err := ctl.Enqueue(t.Context(), &proto.SubmitRequest{Spec: spec(t, name, nil), Keep: true, Trial: i > 0}); err != nil {
+				t.Fatal(err)
+			}
+			await(t, ctl, name, inPhase(proto.Phase_PHASE_DONE))
+		}
+		time.Sleep(3 * retryPause) // simulated
+		for name, want := range map[string]int{"job-0": 1, "job-1": 0, "job-2": 1} {
+			if got := await(t, ctl, name, inPhase(proto.Phase_PHASE_DONE)).GetCheckpoints(); len(got) != want {
+				t.Errorf("%s has the checkpoints %v, want %d", name, got, want)
+			}
+		}
+	})
 }

@@ -67,6 +67,8 @@ type submission struct {
 	Source string `json:"source,omitempty"`
 	// Expires says that its checkpoints are in the coordinator's folder, and bounded as kept.go says.
 	Expires bool `json:"expires,omitempty"`
+	// Trial marks a trial of a tuning, which does not count toward Config.KeepJobs.
+	Trial bool `json:"trial,omitempty"`
 	// Publish is the store that the model goes to, and Written the job's continuous.Written.
 	Publish string `json:"publish,omitempty"`
 	Written string `json:"written,omitempty"`

@@ -272,6 +272,7 @@ type SubmitRequest struct {
 	// keep asks for a checkpoint of the trained model. The job is refused unless it or the coordinator has a place for one.
 	Keep          bool   `protobuf:"varint,4,opt,name=keep,proto3" json:"keep,omitempty"`
 	Publish       string `protobuf:"bytes,5,opt,name=publish,proto3" json:"publish,omitempty"` // the model store that the trained model goes to; empty: none
+	Trial         bool   `protobuf:"varint,6,opt,name=trial,proto3" json:"trial,omitempty"`    // the job is a trial of a tuning, whose model is needed only until the tuning has exported it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -339,6 +340,13 @@ func (x *SubmitRequest) GetPublish() string {
 		return x.Publish
 	}
 	return ""
+}
+
+func (x *SubmitRequest) GetTrial() bool {
+	if x != nil {
+		return x.Trial
+	}
+	return false
 }
 
 type SubmitReply struct {
@@ -7025,13 +7033,14 @@ var File_proto_coordinator_proto protoreflect.FileDescriptor
 
 const file_proto_coordinator_proto_rawDesc = "" +
 	"\n" +
-	"\x17proto/coordinator.proto\x12\tfathom.v1\"}\n" +
+	"\x17proto/coordinator.proto\x12\tfathom.v1\"\x93\x01\n" +
 	"\rSubmitRequest\x12\x12\n" +
 	"\x04spec\x18\x01 \x01(\fR\x04spec\x12\x18\n" +
 	"\arestore\x18\x02 \x01(\tR\arestore\x12\x10\n" +
 	"\x03run\x18\x03 \x01(\x06R\x03run\x12\x12\n" +
 	"\x04keep\x18\x04 \x01(\bR\x04keep\x12\x18\n" +
-	"\apublish\x18\x05 \x01(\tR\apublish\"U\n" +
+	"\apublish\x18\x05 \x01(\tR\apublish\x12\x14\n" +
+	"\x05trial\x18\x06 \x01(\bR\x05trial\"U\n" +
 	"\vSubmitReply\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1a\n" +
 	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12\x18\n" +

@@ -239,7 +239,7 @@ func (t *Tuner) submit(ctx context.Context, c client.API, trial *Trial) error {
 		return err
 	}
 	if t.Shared && !t.OwnCheckpoints {
-		_, err = client.Enqueue(ctx, c, &proto.SubmitRequest{Spec: j.JSON(), Keep: true})
+		_, err = client.Enqueue(ctx, c, &proto.SubmitRequest{Spec: j.JSON(), Keep: true, Trial: true})
 	} else {
 		_, err = c.Submit(ctx, j.JSON())
 	}
