@@ -107,7 +107,7 @@ Without --credentials or --plain, only localhost can connect. See docs/serving.m
 	cmd.Flags().StringArrayVar(&cfg.Catalog, "catalog", nil, "file, glob, folder or URL with the items to recommend, or whose columns a request for scores may leave out; it is read again whenever it changes (repeatable)")
 	cmd.Flags().StringVar(&cfg.Events.Folder, "events", "", "take events at POST /v1/events, and keep them in this directory or URL, which servers and the continual training share (docs/shop.md)")
 	cmd.Flags().StringVar(&cfg.Events.Redis, "events-redis", "", "also pass events to other servers at once, through Redis or Valkey at this URL; $"+intake.PasswordEnv+" may have its password")
-	cmd.Flags().DurationVar(&cfg.Events.Flush, "events-flush", intake.Defaults.Flush, "time between two files of events, which is what a crash can lose")
+	cmd.Flags().DurationVar(&cfg.Events.Flush, "events-flush", intake.Defaults.Flush, "longest wait for the file of events that are not sent as durable, which is what a crash can lose")
 	cmd.Flags().IntVar(&cfg.Events.Max, "events-max", intake.Defaults.Max, "how many events that the model lacks are kept in memory")
 	cmd.Flags().IntVar(&cfg.Events.Rate, "events-rate", intake.Defaults.Rate, "how many events are taken in a second")
 	cmd.Flags().StringSliceVar(&cfg.Split, "split", nil, "share the users among versions or labels, in percent, such as stable=90,current=10 or ranker/stable=90,ranker/current=10")

@@ -77,7 +77,7 @@ def replayed(sh: Shell, model: str, later: pd.DataFrame, queries: pd.DataFrame) 
     with sh.serving(f"--model {model} --events {model}-events --events-rate 1000000") as server:
         for query in queries.sort_values("time").itertuples():
             if (due := int(events["time"].searchsorted(query.time))) > sent:
-                server.post("events", {"events": rows[sent:due]})
+                server.post("events", {"events": rows[sent:due], "durable": False})
                 sent = due
             hit[query.Index] = query.item in server.items(user=query.user, k=K)
     return hit

@@ -63,7 +63,7 @@ def news(sh: Shell) -> Iterator[Result]:
                 sent = log["item"][hour < n].value_counts().to_dict()
                 for click in clicks:
                     live.append(str(click["item"]) in server.items(user=click["user"], k=K))
-                    server.post("events", {"events": [click]})
+                    server.post("events", {"events": [click], "durable": False})
                     sent[click["item"]] = sent.get(click["item"], 0) + 1
                     if sent[click["item"]] == 2:  # the server needs a moment to list a new item, and real clicks are 6 s apart
                         time.sleep(0.15)

@@ -19,10 +19,10 @@ def replay(server: Server, events: pd.DataFrame, queries: int) -> Iterator[dict[
     rows, sent = events.to_dict("records"), 0
     for i in np.sort(np.random.default_rng(1).permutation(len(rows))[:queries]):
         if (due := int(events["time"].searchsorted(rows[i]["time"]))) > sent:
-            server.post("events", {"events": rows[sent:due]})
+            server.post("events", {"events": rows[sent:due], "durable": False})
             sent = due
         yield rows[i]
-    server.post("events", {"events": rows[sent:]})
+    server.post("events", {"events": rows[sent:], "durable": False})
 
 
 def join_clicks(sh: Shell) -> int:

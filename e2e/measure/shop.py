@@ -57,7 +57,8 @@ def request_seconds(server: Server, filtered: Callable[[int], dict[str, Any]]) -
 def events_per_second(server: Server, batch: int, first: int) -> float:
     began, events = server.cpu_seconds(), 2000 if batch == 1 else 50_000
     for at in range(first, first + events, batch):
-        server.post("events", {"events": [{"user": i % USERS, "item": f"p{i % ITEMS}"} for i in range(at, at + batch)]})
+        sent = [{"user": i % USERS, "item": f"p{i % ITEMS}"} for i in range(at, at + batch)]
+        server.post("events", {"events": sent, "durable": False})
     server.post("events", {"events": [{"user": 1, "item": "p1"}], "durable": True})  # so that writing the file counts
     return events / (server.cpu_seconds() - began)
 
@@ -81,7 +82,7 @@ def sharing(sh: Shell) -> Result:
 
                 def delay(user: str) -> float:
                     began = time.perf_counter()
-                    first.post("events", {"events": [{"user": user, "item": "p1"}]})
+                    first.post("events", {"events": [{"user": user, "item": "p1"}], "durable": False})
                     milliseconds_until(lambda: second.items(user=user, seen="only") == ["p1"], 0)
                     return 1000 * (time.perf_counter() - began)
 

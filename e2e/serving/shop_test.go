@@ -142,7 +142,11 @@ func (s *server) list(w wish) []string {
 }
 
 func (s *server) trySend(durable bool, events ...event) error {
-	_, err := s.post("/v1/events", wish{"events": events, "durable": durable}, new(any))
+	request := wish{"events": events}
+	if !durable { // by default it is
+		request["durable"] = false
+	}
+	_, err := s.post("/v1/events", request, new(any))
 	return err
 }
 

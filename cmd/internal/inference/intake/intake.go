@@ -41,7 +41,7 @@ var (
 type Config struct {
 	// Folder is the directory or URL of the files. Redis is the URL of a server, or empty.
 	Folder, Redis string
-	// Flush is the time between two files.
+	// Flush is the longest time that an event waits for its file if its client does not.
 	Flush time.Duration
 	// Max is how many events are kept in memory, and Rate how many are taken in a second.
 	Max, Rate int

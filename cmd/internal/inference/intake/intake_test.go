@@ -119,13 +119,43 @@ func TestDurableEventsAreWrittenAtOnceAndOthersAtTheEnd(t *testing.T) {
 		s := start(t, folder, func(c *Config) { c.Flush = time.Hour })
 		began := time.Now()
 		s.send(t, visits("buyer", "p1"), true, nil)
-		if waited := time.Since(began); waited > filePause {
+		if waited := time.Since(began); waited > 0 {
 			t.Errorf("the client has waited for %v", waited)
 		}
 		start(t, folder).expect(t, "buyer", "p1")
 		s.send(t, visits("viewer", "p2"), false, nil)
 		must(t, s.stop())
 		start(t, folder).expect(t, "viewer", "p2")
+	})
+}
+
+func TestEveryAcknowledgedEventHasAFileAndTheFilesAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		folder := t.TempDir()
+		s := start(t, folder)
+		s.send(t, visits("buyer", "p1"), true, nil)
+		s.send(t, visits("viewer", "p2"), true, nil) // in the same millisecond
+		restarted := start(t, folder)
+		restarted.expect(t, "buyer", "p1")
+		restarted.expect(t, "viewer", "p2")
+		must(t, restarted.stop())
+
+		const seconds = 2
+		began := time.Now()
+		var clients sync.WaitGroup
+		for i := range 4 {
+			clients.Go(func() {
+				for time.Since(began) < seconds*time.Second {
+					s.send(t, visits(fmt.Sprint("guest", i), "p1"), true, nil)
+				}
+			})
+		}
+		clients.Wait()
+		files, err := filepath.Glob(filepath.Join(folder, "served-*"))
+		must(t, err)
+		if want := filesAtOnce + seconds*filesPerSecond; len(files) < filesAtOnce/2 || len(files) > want+1 {
+			t.Errorf("there are %d files, want about %d", len(files), want)
+		}
 	})
 }
 

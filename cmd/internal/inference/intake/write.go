@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -16,8 +18,11 @@ import (
 const (
 	// waitingMax bounds the events that are not in the folder yet. A quarter of it makes a file before its time.
 	waitingMax = 400_000
-	// filePause is the least time between two files, and writeTimeout the most that one may take.
-	filePause, writeTimeout = time.Second, 20 * time.Second
+	// writeTimeout is the most that one file may take, and failurePause is the time before the next attempt.
+	writeTimeout, failurePause = 20 * time.Second, time.Second
+	// After filesAtOnce files in quick succession, a server writes at most filesPerSecond. Every file costs all readers of the
+	// folder time, and a follower's update takes a limited number of them.
+	filesAtOnce, filesPerSecond = 1000, 10
 )
 
 // ErrNotDurable is the error of a client who has waited for its events to be written.
@@ -42,11 +47,14 @@ func (b *batch) wait(ctx context.Context) error {
 	}
 }
 
-// writer puts events into the folder. What it fails to write goes into the next file.
+// writer puts events into the folder. Those that arrive while it writes a file go into the next one together (group commit), and
+// so do those that it has failed to write.
 type writer struct {
 	*setting
 	// soon asks for the next file before its time.
 	soon chan struct{}
+	// named is the time in the name of the last file. Only run uses it.
+	named time.Time
 
 	mu      sync.Mutex
 	next    *batch
@@ -92,14 +100,19 @@ func (w *writer) run(ctx context.Context) error {
 	h.note(nil)
 	tick := time.NewTicker(w.Flush)
 	defer tick.Stop()
+	files := rate.NewLimiter(filesPerSecond, filesAtOnce)
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
 		case <-w.soon:
 		}
-		h.note(w.flush(ctx))
-		pause(ctx, filePause)
+		pause(ctx, files.Reserve().Delay())
+		err := w.flush(ctx)
+		h.note(err)
+		if err != nil {
+			pause(ctx, failurePause)
+		}
 	}
 	if err := w.flush(ctx); err != nil {
 		return fmt.Errorf("%d events are lost, because they could not be written to their folder: %w", w.waiting, err)
@@ -123,7 +136,9 @@ func (w *writer) flush(ctx context.Context) error {
 	if len(b.events) == 0 {
 		return nil
 	}
-	name := job.ServedFile{Written: time.Now(), ID: w.id}.Name(w.data.Format)
+	// Names have whole milliseconds, and a file with the name of an earlier one would replace it.
+	w.named = time.UnixMilli(max(time.Now().UnixMilli(), w.named.UnixMilli()+1))
+	name := job.ServedFile{Written: w.named, ID: w.id}.Name(w.data.Format)
 	b.err = w.create(ctx, name, func(to io.Writer) error { return w.format.Write(to, b.events) })
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -29,7 +29,8 @@ type sentEvents struct {
 		Time    id `json:"time"`
 		Request id `json:"request"`
 	} `json:"events"`
-	Durable bool `json:"durable"`
+	// Durable makes the answer wait until the events are in the folder. It is true unless the client says otherwise.
+	Durable *bool `json:"durable"`
 }
 
 // receipt is the answer to it.
@@ -152,7 +153,7 @@ func (f *followed) take(ctx context.Context, body *sentEvents) (found receipt, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, durableTimeout)
 	defer cancel()
-	found.Removed, err = f.events.Add(ctx, all, body.Durable)
+	found.Removed, err = f.events.Add(ctx, all, body.Durable == nil || *body.Durable)
 	found.Taken = len(all) - found.Removed
 	return found, err
 }

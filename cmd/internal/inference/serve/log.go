@@ -41,7 +41,7 @@ const (
 type requestLog struct {
 	dir   string
 	share float64
-	// listTime replaces logFileTime for lists, so that they are as durable as the events that answer them.
+	// listTime replaces logFileTime for lists, so that a crash loses few of the lists that events answer.
 	listTime time.Duration
 	uploads  *uploads // nil unless dir only stages the files of a bucket
 	log      *slog.Logger

@@ -61,11 +61,11 @@ class Client:
         user: Json = {"context": dict(context)} if hasattr(context, "keys") else {"user": context}
         return list(self._post("recommend", {**user, "k": k, **options})["items"])
 
-    def send_events(self, events: Data, *, durable: bool = False) -> int:
+    def send_events(self, events: Data, *, durable: bool = True) -> int:
         """Tell a server with --events what users have done, and return how many events it has taken.
 
-        Each event of the list or the table has user and item, and may have action, time and request. With `durable`, the call
-        returns once the events are in the server's folder.
+        Each event of the list or the table has user and item, and may have action, time and request. The call returns once
+        the events are in the server's folder. With `durable=False` it returns sooner, and a crash of the server can lose them.
         """
         if not isinstance(events, list):
             events = _data.to_arrow(events).to_pylist()
