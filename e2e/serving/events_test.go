@@ -144,10 +144,19 @@ func TestWritingEventsIsGuarded(t *testing.T) {
 	s.client = as("client")
 	s.start("--model", shop.at("run"), "--credentials", shop.at("serve"), "--events", shop.at("live"), "--events-rate=1")
 	refused(s.trySend(false, one), "403")
+	for _, brought := range []wish{
+		{"events": []wish{{"item": "p1", "action": "viewed"}}},
+		{"events": []wish{{"item": "p1", "action": "viewed", "time": shopStart}}},
+		{"context": wish{"hist_item": []string{"p1"}, "hist_action": []string{"viewed"}}},
+	} {
+		_, _, err := s.tryList(brought)
+		refused(err, "does not know the action")
+	}
 	s.client = as("tracker")
 	refused(s.trySend(false, event{"new", "p1", "view", shopStart}, event{"u1", "", "view", shopStart}), "event 2: it needs a user and an item")
 	refused(s.trySend(false, event{"u1", "p1", "view", 9_000_000_000}), "ahead of the server's clock")
 	refused(s.trySend(false, event{"u1", "p1\np2", "view", shopStart}), "control character")
+	refused(s.trySend(false, event{"new", "p1", "viewed", shopStart}), "send one of its actions (purchase, view)")
 	refused(s.trySend(false, slices.Repeat([]event{one}, 10_001)...), "413")
 	if own := s.list(wish{"user": "new", "seen": "only"}); len(own) > 0 {
 		t.Errorf("a refused request has left %v", own)

@@ -171,6 +171,9 @@ func (r *Request) recall(u *User) error {
 	if err := r.model.CheckTimed(); err != nil && len(u.Timed) > 0 {
 		return fault.Input(fmt.Errorf("events: %w: send them without a time", err))
 	}
+	if err := r.model.checkActions(u); err != nil {
+		return err
+	}
 	l, b := &r.model.log, r.catalog.blender
 	key := l.ids.Key(u.ID)
 	stored, err := l.users.Find(key)

@@ -1,13 +1,13 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/intake"
@@ -37,8 +37,7 @@ type sentEvents struct {
 type receipt struct {
 	Taken int `json:"taken"`
 	// Removed counts the events that are dropped, because their users are removed.
-	Removed int    `json:"removed,omitempty"`
-	Warning string `json:"warning,omitempty"`
+	Removed int `json:"removed,omitempty"`
 }
 
 // openEvents reads the events that the one model of an event log lacks.
@@ -137,18 +136,15 @@ func (f *followed) take(ctx context.Context, body *sentEvents) (found receipt, e
 	if len(body.Events) > intake.BatchMax {
 		return found, failure{http.StatusRequestEntityTooLarge, fmt.Errorf("the request has more than %d events: send fewer at a time", intake.BatchMax)}
 	}
-	all, now, actions := make([]dataset.SentEvent, len(body.Events)), time.Now(), f.standing.Load().current.model.Actions()
+	all, now, model := make([]dataset.SentEvent, len(body.Events)), time.Now(), f.standing.Load().current.model
 	for i, e := range body.Events {
 		all[i] = dataset.SentEvent{User: e.User.trimmed(), Item: e.Item.trimmed(), Action: e.Action.trimmed(), Request: e.Request.trimmed()}
 		// Events without a time keep their order.
 		if all[i].Time, err = f.events.Time(e.Time.trimmed(), now.Add(time.Duration(i)*time.Microsecond)); err == nil {
-			err = f.events.Check(all[i])
+			err = cmp.Or(f.events.Check(all[i]), model.CheckAction(all[i].Action))
 		}
 		if err != nil {
 			return found, fmt.Errorf("event %d: %w; no event of the request was taken", i+1, err)
-		}
-		if action := all[i].Action; action != "" && !slices.Contains(actions, action) {
-			found.Warning = fmt.Sprintf("the model does not know the action %.40q, so it counts as a positive interaction: its actions are %.200s", action, strings.Join(actions, ", "))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, durableTimeout)
