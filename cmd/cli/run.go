@@ -228,6 +228,11 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	if err := train.CheckEndpoint(ctx, j.Spec.Data); err != nil {
 		return err
 	}
+	if !f.resume && restore == "" {
+		if err := train.CheckCatalogs(ctx, j.Spec.Data); err != nil {
+			return err
+		}
+	}
 	if f.profile, err = profile.MakeDir(f.profile); err != nil {
 		return err
 	}

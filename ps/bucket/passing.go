@@ -30,8 +30,11 @@ func Passing(err error, seen bool) bool {
 	return slices.ContainsFunc(volumeFaults, is) || seen && (is(fs.ErrNotExist) || is(fs.ErrPermission) || is(syscall.ENOTDIR) || is(syscall.ELOOP))
 }
 
-// misaddressed reports whether a connection has failed because of the endpoint's name, scheme or certificate.
-func misaddressed(err error) bool {
+// Outage returns the error of a service in front of a store, such as a catalog, that is away for now. It is Passing.
+func Outage(what, why string) error { return &Error{What: what, Why: why, outage: true} }
+
+// Misaddressed reports whether a connection has failed because of the endpoint's name, scheme or certificate.
+func Misaddressed(err error) bool {
 	var name *net.DNSError
 	return errors.As(err, &name) && name.IsNotFound || errors.Is(err, http.ErrSchemeMismatch) ||
 		errors.As(err, new(tls.RecordHeaderError)) || errors.As(err, new(*tls.CertificateVerificationError))

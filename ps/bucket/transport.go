@@ -82,7 +82,7 @@ func (x *exchange) broke(err error) error {
 	}
 	x.failed = true
 	if x.call != nil {
-		x.call.down.Store(!misaddressed(err))
+		x.call.down.Store(!Misaddressed(err))
 		x.call.failed(describe(err))
 	}
 	return broken{err}

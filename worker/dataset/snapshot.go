@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -131,6 +132,11 @@ func Difference(ctx context.Context) string { return place.Difference(ctx) }
 // HoldVersions returns a context under which a table stays at the version at which it is first found, except for TakeSurvey.
 // It is for a command that looks at its data several times, and then ends.
 func HoldVersions(ctx context.Context) context.Context { return place.Hold(ctx) }
+
+// PingCatalog fails if the catalog of an Iceberg table does not answer. It loads no table.
+func PingCatalog(ctx context.Context, table bucket.Location) error {
+	return place.PingCatalog(ctx, table)
+}
 
 // Expired reports whether an error says that the version that a job reads has been removed from its table.
 func Expired(err error) bool {

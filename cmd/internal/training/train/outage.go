@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // outagePause is between two attempts, and bounds the check of an endpoint.
@@ -37,6 +38,24 @@ func CheckEndpoint(ctx context.Context, d job.Data) error {
 	}
 	if ctx.Err() == nil && bucket.Passing(err, false) {
 		return fmt.Errorf("%w; check the endpoint, or run the command again when the store is up", err)
+	}
+	return nil
+}
+
+// CheckCatalogs is CheckEndpoint for the catalogs of a new job's Iceberg tables.
+func CheckCatalogs(ctx context.Context, d job.Data) error {
+	ctx, cancel := context.WithTimeout(ctx, outagePause)
+	defer cancel()
+	asked := map[string]bool{}
+	for _, name := range slices.Concat(d.Train, d.Valid, d.Test, d.Catalog) {
+		at, _, err := bucket.Locate(d.Root, name)
+		if err != nil || at.Scheme != bucket.Catalog || asked[at.Bucket] {
+			continue
+		}
+		asked[at.Bucket] = true
+		if err := dataset.PingCatalog(ctx, at); ctx.Err() == nil && bucket.Passing(err, false) {
+			return fmt.Errorf("%w, or run the command again when the catalog is up", err)
+		}
 	}
 	return nil
 }

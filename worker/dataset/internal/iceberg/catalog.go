@@ -7,11 +7,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"os"
 	"strings"
-	"time"
 )
 
 // Catalog is a REST catalog. Jobs know only its name. The address comes from the environment as the secrets do, so that no job
@@ -21,16 +21,19 @@ type Catalog struct {
 	variables      string
 	uri, warehouse string
 	login          login
+	contact        *contact
+	log            *slog.Logger
 }
 
-// CatalogNamed returns the catalog that the environment has under a name.
-func CatalogNamed(name string) (*Catalog, error) {
-	c := &Catalog{variables: "FATHOM_CATALOG_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))}
+// CatalogNamed returns the catalog that the environment has under a name. Requests that are tried again are told to log.
+func CatalogNamed(name string, log *slog.Logger) (*Catalog, error) {
+	c := &Catalog{log: log, variables: "FATHOM_CATALOG_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))}
 	c.uri = strings.TrimRight(c.setting("URI"), "/")
 	c.warehouse = c.setting("WAREHOUSE")
 	if origin(c.uri) == "" {
 		return nil, fmt.Errorf("set %s_URI to the address of the REST catalog %q, such as https://catalog.example.com/api, and put any token into %[1]s_TOKEN", c.variables, name)
 	}
+	c.contact = contactWith(c.uri)
 	return c, c.readLogin()
 }
 
@@ -47,8 +50,29 @@ func origin(address string) string {
 	return u.Scheme + "://" + u.Host
 }
 
-// Outage is a failure to reach a catalog, which may pass.
-type Outage struct{ error }
+// config is what a catalog tells its clients before they ask for a table.
+type config struct{ Defaults, Overrides settings }
+
+type settings struct {
+	Prefix, URI string
+	// Separator stands between the levels of a namespace, and is escaped already.
+	Separator string `json:"namespace-separator"`
+}
+
+func (c *Catalog) readConfig(ctx context.Context) (read config, err error) {
+	address := c.uri + "/v1/config"
+	if c.warehouse != "" {
+		address += "?warehouse=" + strings.ReplaceAll(url.QueryEscape(c.warehouse), "+", "%20")
+	}
+	err = c.get(ctx, address, &read, c.checkAddress())
+	return read, err
+}
+
+// Ping fails if the catalog does not answer.
+func (c *Catalog) Ping(ctx context.Context) error {
+	_, err := c.readConfig(ctx)
+	return err
+}
 
 // Load returns the metadata of the table NAMESPACE.TABLE.
 func (c *Catalog) Load(ctx context.Context, table string) (*Metadata, error) {
@@ -57,20 +81,11 @@ func (c *Catalog) Load(ctx context.Context, table string) (*Metadata, error) {
 	if last == 0 || levels[0] == "" || levels[last] == "" {
 		return nil, errors.New("name a table with its namespace, as in iceberg://CATALOG/shop.clicks")
 	}
-	type settings struct {
-		Prefix, URI string
-		// Separator stands between the levels of a namespace, and is escaped already.
-		Separator string `json:"namespace-separator"`
-	}
-	var config struct{ Defaults, Overrides settings }
-	address := c.uri + "/v1/config"
-	if c.warehouse != "" {
-		address += "?warehouse=" + strings.ReplaceAll(url.QueryEscape(c.warehouse), "+", "%20")
-	}
-	if err := c.get(ctx, address, &config, c.checkAddress()); err != nil {
+	config, err := c.readConfig(ctx)
+	if err != nil {
 		return nil, err
 	}
-	address = c.uri
+	address := c.uri
 	if moved := config.Overrides.URI; moved != "" && origin(moved) == origin(c.uri) { // no other host may get the secrets
 		address = strings.TrimRight(moved, "/")
 	}
@@ -94,37 +109,12 @@ func (c *Catalog) checkAddress() string {
 	return fmt.Sprintf("check %s_URI and %[1]s_WAREHOUSE", c.variables)
 }
 
-const (
-	requestTimeout = 30 * time.Second
-	attempts       = 3
-	retryPause     = 500 * time.Millisecond
-	// statusExpired is the catalog's own status for an old token.
-	statusExpired = 419
-)
-
-// passes reports whether a request that has got a status may succeed later.
-func passes(status int) bool {
-	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
-}
+// statusExpired is the catalog's own status for an old token.
+const statusExpired = 419
 
 // statusText spells a status for messages.
 func statusText(status int) string {
 	return strings.TrimSpace(fmt.Sprintf("%d %s", status, http.StatusText(status)))
-}
-
-// get decodes the answer at an address, and tries again in an outage. advice is for an address that is not found.
-func (c *Catalog) get(ctx context.Context, address string, into any, advice string) error {
-	for attempt := 1; ; attempt++ {
-		err := c.getOnce(ctx, address, into, advice)
-		if attempt == attempts || !errors.As(err, new(Outage)) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(retryPause):
-		}
-	}
 }
 
 // getOnce shows nothing of an answer's body, in which a proxy may repeat the token.
@@ -139,15 +129,18 @@ func (c *Catalog) getOnce(ctx context.Context, address string, into any, advice 
 	case code == http.StatusUnauthorized || code == http.StatusForbidden || code == statusExpired:
 		return fmt.Errorf("%s: %s", status, c.loginAdvice())
 	case passes(code):
-		return Outage{errors.New(status)}
+		return c.busy(answer, status)
 	case code == http.StatusNotFound:
 		return fmt.Errorf("%s: %s", status, advice)
 	case code != http.StatusOK:
 		return fmt.Errorf("%s: %s, and whether the catalog demands %s_HEADERS", status, c.checkAddress(), c.variables)
 	}
 	body, err := readBounded(answer.Body)
+	if errors.Is(err, errTooLarge) {
+		return fmt.Errorf("its metadata cannot be read: %w", err)
+	}
 	if err != nil {
-		return Outage{err}
+		return Outage{error: fmt.Errorf("the answer of its catalog breaks off: %w", err)}
 	}
 	if json.Unmarshal(body, into) != nil {
 		return fmt.Errorf("the answer is not that of a REST catalog: check %s_URI", c.variables)

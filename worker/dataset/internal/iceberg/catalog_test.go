@@ -3,6 +3,7 @@ package iceberg
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -24,7 +25,7 @@ func load(t *testing.T, settings ...string) error {
 		name, value, _ := strings.Cut(setting, "=")
 		t.Setenv("FATHOM_CATALOG_OWN_"+name, value)
 	}
-	c, err := CatalogNamed("own")
+	c, err := CatalogNamed("own", slog.New(slog.DiscardHandler))
 	if err == nil {
 		_, err = c.Load(t.Context(), "eu.shop.clicks")
 	}

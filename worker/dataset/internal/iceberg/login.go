@@ -1,13 +1,14 @@
 package iceberg
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
-	"net/url"
 	"regexp"
 	"strings"
 	"sync"
@@ -87,8 +88,9 @@ func (c *Catalog) send(ctx context.Context, address string) (*http.Response, err
 		}
 		answer, err := newClient(http.DefaultTransport).Do(request)
 		if err != nil {
-			return nil, Outage{fmt.Errorf("%w; check %s_URI", err, c.variables)}
+			return nil, c.unreachable(fmt.Errorf("%w; check %s_URI", err, c.variables))
 		}
+		c.contact.reached.Store(true)
 		stale := answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == statusExpired
 		if !stale || renewed || c.login.client.server == "" {
 			return answer, nil
@@ -125,14 +127,14 @@ func (c *Catalog) clientToken(ctx context.Context, renew bool) (string, error) {
 	if known, ok := tokens.Load(client); ok && !renew && known.(*oauth2.Token).Valid() {
 		return known.(*oauth2.Token).AccessToken, nil
 	}
-	transport := http.DefaultTransport
+	transport := &tokenTransport{catalog: c}
 	if origin(client.server) == origin(c.uri) { // the headers may choose the tenant, and may be secret
-		transport = withHeaders(c.login.headers)
+		transport.headers = c.login.headers
 	}
 	config := clientcredentials.Config{ClientID: client.id, ClientSecret: client.secret, TokenURL: client.server, Scopes: strings.Fields(client.scope)}
 	token, err := config.Token(context.WithValue(ctx, oauth2.HTTPClient, newClient(transport)))
 	if err != nil {
-		return "", c.tokenFailure(err)
+		return "", cmp.Or(transport.outage, c.tokenFailure(err))
 	}
 	tokens.Store(client, token)
 	return token.AccessToken, nil
@@ -140,27 +142,53 @@ func (c *Catalog) clientToken(ctx context.Context, renew bool) (string, error) {
 
 // tokenFailure replaces an error of the library, which has the body of the answer, and so perhaps the secret.
 func (c *Catalog) tokenFailure(err error) error {
-	var refused *oauth2.RetrieveError
-	var unreached *url.Error
-	switch {
-	case errors.As(err, &unreached):
-		return Outage{fmt.Errorf("%w; check %s_URI or %[2]s_OAUTH2_SERVER_URI", unreached, c.variables)}
-	case !errors.As(err, &refused):
+	refused, ok := errors.AsType[*oauth2.RetrieveError](err)
+	if !ok {
 		return fmt.Errorf("%s gives no token: check %s_OAUTH2_SERVER_URI", c.login.client.server, c.variables)
 	}
-	status := fmt.Sprintf("the request for a token at %s gets %s", c.login.client.server, statusText(refused.Response.StatusCode))
-	if passes(refused.Response.StatusCode) {
-		return Outage{errors.New(status)}
-	}
-	return fmt.Errorf("%s: check %s_CREDENTIAL, %[2]s_SCOPE and %[2]s_OAUTH2_SERVER_URI", status, c.variables)
+	return fmt.Errorf("%s: check %s_CREDENTIAL, %[2]s_SCOPE and %[2]s_OAUTH2_SERVER_URI", c.tokenStatus(refused.Response), c.variables)
 }
 
-// withHeaders is a transport that adds some.
-type withHeaders http.Header
+func (c *Catalog) tokenStatus(answer *http.Response) string {
+	return fmt.Sprintf("the request for a token at %s gets %s", c.login.client.server, statusText(answer.StatusCode))
+}
+
+// tokenBytesMax is as much of an answer as the library reads.
+const tokenBytesMax = 1 << 20
+
+// tokenTransport carries the requests for one token. After any failure, the library at once sends the secret in another way, and
+// reports only that request. So the transport keeps an outage, and sends nothing after it.
+type tokenTransport struct {
+	catalog *Catalog
+	headers http.Header
+	outage  error
+}
 
 // RoundTrip implements http.RoundTripper.
-func (headers withHeaders) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t *tokenTransport) RoundTrip(r *http.Request) (answer *http.Response, _ error) {
+	if t.outage == nil {
+		answer, t.outage = t.send(r)
+	}
+	return answer, t.outage
+}
+
+// send returns a whole answer, or an Outage.
+func (t *tokenTransport) send(r *http.Request) (*http.Response, error) {
+	c := t.catalog
 	r = r.Clone(r.Context())
-	maps.Copy(r.Header, headers)
-	return http.DefaultTransport.RoundTrip(r)
+	maps.Copy(r.Header, t.headers)
+	answer, err := http.DefaultTransport.RoundTrip(r)
+	if err != nil {
+		return nil, c.unreachable(fmt.Errorf("the request for a token at %s fails: %w; check %s_URI or %[3]s_OAUTH2_SERVER_URI", c.login.client.server, err, c.variables))
+	}
+	defer answer.Body.Close() // read only
+	if passes(answer.StatusCode) {
+		return nil, c.busy(answer, c.tokenStatus(answer))
+	}
+	body, err := io.ReadAll(io.LimitReader(answer.Body, tokenBytesMax))
+	if err != nil {
+		return nil, Outage{error: fmt.Errorf("the answer of %s breaks off: %w", c.login.client.server, err)}
+	}
+	answer.Body = io.NopCloser(bytes.NewReader(body))
+	return answer, nil
 }

@@ -83,10 +83,12 @@ func Parse(in io.Reader) (m *Metadata, err error) {
 	return m, err
 }
 
+var errTooLarge = fmt.Errorf("they have more than %d MiB: expire old snapshots", MetadataBytesMax>>20)
+
 func readBounded(in io.Reader) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(in, MetadataBytesMax+1))
 	if len(text) > MetadataBytesMax {
-		return nil, fmt.Errorf("they have more than %d MiB: expire old snapshots", MetadataBytesMax>>20)
+		return nil, errTooLarge
 	}
 	return text, err
 }

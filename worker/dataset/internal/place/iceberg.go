@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"path"
 	"path/filepath"
@@ -106,14 +107,11 @@ func (f *Files) icebergTable(ctx context.Context, at bucket.Location, c choice) 
 	if v == nil {
 		v, err = f.loadIceberg(ctx, at, c)
 	}
-	var outage iceberg.Outage
-	switch {
-	case errors.As(err, &outage):
-		return nil, &bucket.Error{What: "ask the catalog for " + at.Name(), Why: outage.Error()}
-	case errors.As(err, new(Expired)):
+	if errors.As(err, new(Expired)) {
 		return nil, err
-	case err != nil:
-		return nil, blame(err, at.Name(), "is an Iceberg table, and %v")
+	}
+	if err != nil {
+		return nil, icebergFailure(err, at)
 	}
 	if fence := bucket.FenceOf(ctx); fence != nil { // another job may have loaded it
 		for _, read := range v.read {
@@ -123,6 +121,31 @@ func (f *Files) icebergTable(ctx context.Context, at bucket.Location, c choice) 
 		}
 	}
 	return &Table{Name: at.Name(), loadedVersion: v}, nil
+}
+
+// icebergFailure tells an outage of the catalog or the store from a fault of the table.
+func icebergFailure(err error, table bucket.Location) error {
+	outage, ok := errors.AsType[iceberg.Outage](err)
+	what := "ask the catalog for " + table.Name()
+	switch {
+	case !ok:
+		return blame(err, table.Name(), "is an Iceberg table, and %v")
+	case outage.Misaddressed:
+		return &bucket.Error{What: what, Why: outage.Error()}
+	}
+	return bucket.Outage(what, outage.Error())
+}
+
+// PingCatalog is dataset.PingCatalog.
+func PingCatalog(ctx context.Context, table bucket.Location) error {
+	catalog, err := iceberg.CatalogNamed(table.Bucket, slog.New(slog.DiscardHandler))
+	if err == nil {
+		err = catalog.Ping(ctx)
+	}
+	if err != nil {
+		return icebergFailure(err, table)
+	}
+	return nil
 }
 
 // loadIceberg reads the metadata of a table, and the manifests of a version unless the process has them.
@@ -166,7 +189,7 @@ func (f *Files) loadIceberg(ctx context.Context, at bucket.Location, c choice) (
 
 func (f *Files) icebergMetadata(ctx context.Context, at bucket.Location) (m *iceberg.Metadata, err error) {
 	if at.Scheme == bucket.Catalog {
-		catalog, err := iceberg.CatalogNamed(at.Bucket)
+		catalog, err := iceberg.CatalogNamed(at.Bucket, f.log)
 		if err != nil {
 			return nil, fmt.Errorf("its catalog is unknown: %w", err)
 		}
