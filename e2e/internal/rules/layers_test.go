@@ -299,7 +299,7 @@ var owners = map[string][]string{
 	"github.com/parquet-go/parquet-go":       {"worker/dataset/internal/parquet"}, // thrift
 	"github.com/klauspost/compress":          {"worker/dataset/internal/parquet", "worker/dataset/internal/arrowipc", "worker/dataset/internal/place"},
 	"github.com/RoaringBitmap/roaring/v2":    {"worker/dataset", "worker/dataset/internal/delta", "worker/dataset/internal/iceberg", "worker/dataset/internal/place", "worker/dataset/internal/source"},
-	"github.com/apache/iceberg-go":           {"worker/dataset/internal/iceberg"},
+	"github.com/apache/iceberg-go":           {"worker/dataset/internal/iceberg", "worker/dataset/internal/place"}, // whose tests write tables
 	"github.com/andybalholm/brotli":          {"worker/dataset/internal/parquet"},
 	"github.com/pierrec/lz4/v4":              {"worker/dataset/internal/parquet", "worker/dataset/internal/arrowipc"},
 	"github.com/hashicorp/raft":              {"ps/replica", "e2e/sim"},

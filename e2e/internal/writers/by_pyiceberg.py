@@ -157,7 +157,13 @@ def versions():
         with table.update_schema() as schema:
             schema.rename_column("item", "product")
 
-    keeps_its_version(name, rewrite, lambda: table.maintenance.expire_snapshots().older_than(datetime.now(UTC)).commit())
+    last = table.current_snapshot()
+
+    def expire():
+        table.maintenance.expire_snapshots().older_than(datetime.now(UTC)).commit()
+        table.io.delete(last.manifest_list)  # PyIceberg leaves the files
+
+    keeps_its_version(name, rewrite, expire)
 
 
 def nights(count):

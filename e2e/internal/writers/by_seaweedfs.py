@@ -63,8 +63,10 @@ def check():
     same("signed requests", name, table.scan().to_pandas())
 
     def expire():
-        old = [snapshot.snapshot_id for snapshot in table.snapshots() if snapshot != table.current_snapshot()]
-        table.maintenance.expire_snapshots().by_ids(old).commit()
+        old = [snapshot for snapshot in table.snapshots() if snapshot != table.current_snapshot()]
+        table.maintenance.expire_snapshots().by_ids([snapshot.snapshot_id for snapshot in old]).commit()
+        for snapshot in old:  # PyIceberg leaves the files
+            table.io.delete(snapshot.manifest_list)
 
     keeps_its_version(name, lambda: table.delete(In("user", [3, 4, 5])), expire)
     written = [file for workdir in ("undisturbed", "resumed", "stranded") for file in Path(workdir).rglob("*") if file.is_file()]

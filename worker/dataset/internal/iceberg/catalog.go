@@ -98,11 +98,19 @@ func (c *Catalog) Load(ctx context.Context, table string) (*Metadata, error) {
 	}
 	separator := cmp.Or(config.Overrides.Separator, config.Defaults.Separator, "%1F")
 	address += "namespaces/" + strings.Join(levels[:last], separator) + "/tables/" + levels[last]
-	var loaded struct{ Metadata json.RawMessage }
+	var loaded struct {
+		Metadata json.RawMessage
+		File     string `json:"metadata-location"`
+	}
 	if err := c.get(ctx, address, &loaded, "check the names of the namespace and the table"); err != nil {
 		return nil, err
 	}
-	return Parse(bytes.NewReader(loaded.Metadata))
+	m, err := Parse(bytes.NewReader(loaded.Metadata))
+	if err != nil {
+		return nil, err
+	}
+	m.File = loaded.File
+	return m, nil
 }
 
 func (c *Catalog) checkAddress() string {

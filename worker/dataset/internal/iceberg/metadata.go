@@ -41,6 +41,9 @@ type Metadata struct {
 		Type     string `json:"type"`
 	} `json:"refs"`
 
+	// File is the URI of the file that has these metadata, if a catalog has given them and has named it.
+	File string `json:"-"`
+
 	// defaults are the initial defaults of the fields by their ids, as they are written. The library rounds large integers.
 	defaults map[int]json.RawMessage
 }

@@ -99,14 +99,7 @@ func matchingNames(names []string, pattern string) ([]string, error) {
 
 // icebergTable returns a version of a table. If the context has chosen one that the process has loaded, nothing is read.
 func (f *Files) icebergTable(ctx context.Context, at bucket.Location, c choice) (*Table, error) {
-	var v *loadedVersion
-	var err error
-	if c.pinned || c.held {
-		v = recall(at, c.version)
-	}
-	if v == nil {
-		v, err = f.loadIceberg(ctx, at, c)
-	}
+	v, metadata, err := f.icebergVersion(ctx, at, c)
 	if errors.As(err, new(Expired)) {
 		return nil, err
 	}
@@ -120,7 +113,7 @@ func (f *Files) icebergTable(ctx context.Context, at bucket.Location, c choice) 
 			}
 		}
 	}
-	return &Table{Name: at.Name(), loadedVersion: v}, nil
+	return &Table{Name: at.Name(), loadedVersion: v, metadata: metadata}, nil
 }
 
 // icebergFailure tells an outage of the catalog or the store from a fault of the table.
@@ -148,12 +141,35 @@ func PingCatalog(ctx context.Context, table bucket.Location) error {
 	return nil
 }
 
-// loadIceberg reads the metadata of a table, and the manifests of a version unless the process has them.
-func (f *Files) loadIceberg(ctx context.Context, at bucket.Location, c choice) (*loadedVersion, error) {
+// icebergVersion returns the chosen version and its Entry.Metadata. A catalog may list only a table's newest snapshot, as Nessie
+// does. So a version that a job or a command has begun with is read from the metadata file that the catalog had named for it.
+func (f *Files) icebergVersion(ctx context.Context, at bucket.Location, c choice) (*loadedVersion, string, error) {
+	if c.pinned || c.held {
+		if v := recall(at, c.version); v != nil && (v.pinnedFile == "" || v.pinnedFile == c.metadata) {
+			return v, c.metadata, nil
+		}
+	}
+	if c.metadata != "" {
+		metadata, err := f.readMetadata(ctx, hadoopLocation(c.metadata).WithSettings(at))
+		var v *loadedVersion
+		if err == nil {
+			v, err = f.loadIceberg(ctx, at, metadata, c, c.metadata)
+		}
+		if err == nil || bucket.Passing(err, false) || ctx.Err() != nil {
+			return v, c.metadata, err
+		}
+		// Writers may delete old metadata files and keep their snapshots, so the catalog decides.
+	}
 	metadata, err := f.icebergMetadata(ctx, at)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
+	v, err := f.loadIceberg(ctx, at, metadata, c, "")
+	return v, metadata.File, err
+}
+
+// loadIceberg reads the manifests of a version, unless the process has them.
+func (f *Files) loadIceberg(ctx context.Context, at bucket.Location, metadata *iceberg.Metadata, c choice, pinnedFile string) (_ *loadedVersion, err error) {
 	newest := metadata.ManifestList()
 	switch {
 	case c.version == "" || metadata.Choose(c.version):
@@ -162,8 +178,8 @@ func (f *Files) loadIceberg(ctx context.Context, at bucket.Location, c choice) (
 	default:
 		return nil, fmt.Errorf("it has no snapshot, branch or tag %q, which may have expired: name one such as %s", c.version, strings.Join(metadata.Versions(), ", "))
 	}
-	v := &loadedVersion{at: at, version: metadata.Chosen(), source: metadata.Source(), locate: locator(at, metadata)}
-	if known := recall(at, v.version); known != nil && known.source == v.source {
+	v := &loadedVersion{at: at, version: metadata.Chosen(), source: metadata.Source(), pinnedFile: pinnedFile, locate: locator(at, metadata)}
+	if known := recall(at, v.version); known != nil && known.source == v.source && known.pinnedFile == pinnedFile {
 		return known, nil
 	}
 	var mu sync.Mutex
@@ -187,6 +203,7 @@ func (f *Files) loadIceberg(ctx context.Context, at bucket.Location, c choice) (
 	return v, nil
 }
 
+// icebergMetadata returns the metadata that a table has now.
 func (f *Files) icebergMetadata(ctx context.Context, at bucket.Location) (m *iceberg.Metadata, err error) {
 	if at.Scheme == bucket.Catalog {
 		catalog, err := iceberg.CatalogNamed(at.Bucket, f.log)
@@ -203,7 +220,11 @@ func (f *Files) icebergMetadata(ctx context.Context, at bucket.Location) (m *ice
 			return nil, err
 		}
 	}
-	err = f.readAt(ctx, at, func(in io.ReaderAt, size int64) (err error) {
+	return f.readMetadata(ctx, at)
+}
+
+func (f *Files) readMetadata(ctx context.Context, file bucket.Location) (m *iceberg.Metadata, err error) {
+	err = f.readAt(ctx, file, func(in io.ReaderAt, size int64) (err error) {
 		m, err = iceberg.Parse(io.NewSectionReader(in, 0, size))
 		return err
 	})

@@ -36,6 +36,8 @@ type Entry struct {
 	// At is the version of a table, and Asked the one that the job has named, if any.
 	At    string `json:"at,omitempty"`
 	Asked string `json:"asked,omitempty"`
+	// Metadata is the URI of a metadata file with that version, for an Iceberg table in a catalog.
+	Metadata string `json:"metadata,omitempty"`
 }
 
 // AddVersions adds the tables of some files.

@@ -25,6 +25,8 @@ type Table struct {
 	*loadedVersion
 	// named is its entry in a Snapshot.
 	named Entry
+	// metadata is Entry.Metadata.
+	metadata string
 	// past says that Delta Lake has a newer version, so the files of this one may have been vacuumed.
 	past bool
 	// expired is as in a request.
@@ -39,6 +41,9 @@ type loadedVersion struct {
 	version string
 	// source tells it from the same version of a table that has replaced this one.
 	source string
+	// pinnedFile is the metadata file from which it was loaded in place of the catalog, if any. A checkpoint can name any file,
+	// so only jobs that name the same one share this version.
+	pinnedFile string
 
 	// iceberg is nil for Delta Lake. locate finds the files that it names, and read are those from which it was loaded.
 	iceberg *iceberg.Table

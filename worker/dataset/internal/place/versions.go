@@ -41,6 +41,8 @@ func (r *request) nameOf(table bucket.Location) string {
 type choice struct {
 	// version is empty for the newest one.
 	version string
+	// metadata is Entry.Metadata.
+	metadata string
 	// pinned says that a job has begun with it, and held that the context has met it before.
 	pinned, held bool
 }
@@ -50,12 +52,12 @@ func (r *request) choose(ctx context.Context, table bucket.Location) choice {
 	name := r.nameOf(table)
 	for _, e := range pinnedTables(ctx) {
 		if e.Name == name && e.Asked == r.version {
-			return choice{version: e.At, pinned: true}
+			return choice{version: e.At, metadata: e.Metadata, pinned: true}
 		}
 	}
 	if met, _ := ctx.Value(holdKey{}).(*sync.Map); met != nil {
-		if version, ok := met.Load(r.keyOf(table)); ok {
-			return choice{version: version.(string), held: true}
+		if held, ok := met.Load(r.keyOf(table)); ok {
+			return held.(choice)
 		}
 	}
 	return choice{version: r.version}
@@ -83,9 +85,9 @@ func (f *Files) table(ctx context.Context, r *request, at bucket.Location, load 
 			return nil, err
 		}
 		if table != nil {
-			table.named, table.expired = Entry{Name: r.nameOf(at), Asked: r.version, At: table.version}, r.expired
+			table.named, table.expired = Entry{Name: r.nameOf(at), Asked: r.version, At: table.version, Metadata: table.metadata}, r.expired
 			if met, _ := ctx.Value(holdKey{}).(*sync.Map); met != nil {
-				met.LoadOrStore(r.keyOf(at), table.version)
+				met.LoadOrStore(r.keyOf(at), choice{version: table.version, metadata: table.metadata, held: true})
 			}
 		}
 		known, _ = f.tables.LoadOrStore(r.keyOf(at), table)
