@@ -51,6 +51,7 @@ type Metadata struct {
 type snapshot struct {
 	ID           int64  `json:"snapshot-id"`
 	Parent       *int64 `json:"parent-snapshot-id"`
+	Sequence     int64  `json:"sequence-number"`
 	Written      int64  `json:"timestamp-ms"`
 	ManifestList string `json:"manifest-list"`
 	Schema       *int   `json:"schema-id"`
@@ -191,6 +192,11 @@ func (m *Metadata) snapshot(id *int64) *snapshot {
 
 // rewritten reports whether files may ever have left the table. Nothing is known of the snapshots that have expired.
 func (m *Metadata) rewritten() bool {
+	// Nessie lists only the newest snapshot, without its parent. Only the sequence number 1 proves that it is the table's first,
+	// and format version 1 has no such numbers.
+	if len(m.Snapshots) == 1 && m.Snapshots[0].Sequence != 1 || len(m.Snapshots) > 1 && m.Snapshots[0].Sequence > 1 {
+		return true
+	}
 	var parent *int64
 	for _, s := range m.Snapshots {
 		follows := s.Parent == nil && parent == nil || s.Parent != nil && parent != nil && *s.Parent == *parent

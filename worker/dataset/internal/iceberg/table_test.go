@@ -3,6 +3,7 @@ package iceberg
 import (
 	"bufio"
 	"bytes"
+	"fmt"
 	"io"
 	"maps"
 	"strings"
@@ -176,6 +177,28 @@ func TestVersionsNameASnapshotAndItsSchema(t *testing.T) {
 		m := parsed(t, members)
 		if ok := m.Choose(version); ok != (want != "") || ok && m.Chosen() != want {
 			t.Errorf("%s is %q (%v), want %q", version, m.Chosen(), ok, want)
+		}
+	}
+}
+
+func TestOnlyAWholeHistoryOfAppendsRulesOutRewrites(t *testing.T) {
+	appended := func(id, sequence int, parent string) string {
+		return fmt.Sprintf(`{"snapshot-id": %d, "sequence-number": %d, "parent-snapshot-id": %s, "summary": {"operation": "append"}}`, id, sequence, parent)
+	}
+	for name, c := range map[string]struct {
+		snapshots string
+		rewritten bool
+	}{
+		"a first append":                {appended(9, 1, "null"), false},
+		"two appends":                   {appended(8, 1, "null") + "," + appended(9, 2, "8"), false},
+		"two without sequence numbers":  {appended(8, 0, "null") + "," + appended(9, 0, "8"), false},
+		"an expired parent":             {appended(9, 2, "8"), true},
+		"only the newest":               {appended(9, 5, "null"), true},
+		"only the newest, in version 1": {appended(9, 0, "null"), true},
+		"only the last two":             {appended(8, 4, "null") + "," + appended(9, 5, "8"), true},
+	} {
+		if got := parsed(t, `"current-snapshot-id": 9, "snapshots": [`+c.snapshots+"]").rewritten(); got != c.rewritten {
+			t.Errorf("%s: files may have left the table: %v", name, got)
 		}
 	}
 }
