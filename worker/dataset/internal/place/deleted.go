@@ -32,8 +32,8 @@ func (f *Files) deleted(ctx context.Context, file *File) (*roaring.Bitmap, error
 	if table := file.Table; table.iceberg != nil {
 		rows, err := table.deletes.Of(table.iceberg.Stored[file.inTable], f.icebergReader(ctx, table.locate))
 		if err != nil {
-			forget(table.loadedVersion) // the next attempt learns whether it has expired
-			return nil, blame(err, file.Name, "its deleted rows cannot be read: %v; copy all of the Iceberg table, or export it to Parquet")
+			return nil, cmp.Or(f.expiredWith(ctx, file, "a delete file of", err),
+				blame(err, file.Name, "its deleted rows cannot be read: %v; copy all of the Iceberg table, or export it to Parquet"))
 		}
 		return rows, nil
 	}
@@ -45,7 +45,8 @@ func (f *Files) deleted(ctx context.Context, file *File) (*roaring.Bitmap, error
 		return f.readAt(ctx, at, use)
 	})
 	if err != nil {
-		return nil, blame(err, file.Name, "its deletion vector cannot be read: %v; copy all of the Delta Lake table, or export it to Parquet")
+		return nil, cmp.Or(f.expiredWith(ctx, file, "the deletion vector of", err),
+			blame(err, file.Name, "its deletion vector cannot be read: %v; copy all of the Delta Lake table, or export it to Parquet"))
 	}
 	return rows, nil
 }

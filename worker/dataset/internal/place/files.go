@@ -120,7 +120,9 @@ func (f *Files) prepare(ctx context.Context, file *File, text Text) (*Content, e
 		content, err = f.derive(ctx, file, text)
 	}
 	if file.immutable && errors.Is(err, fs.ErrNotExist) { // nothing has looked for it so far
-		forget(file.Table.loadedVersion) // the next attempt learns whether it has expired
+		if expired := f.expiredWith(ctx, file, "its data file", err); expired != nil {
+			return nil, expired
+		}
 		return nil, &Fault{file.Table.Name, fmt.Sprintf("is an Iceberg table whose data file %q is missing: copy all of the table, or name a snapshot that has not expired", file.at.Name())}
 	}
 	if err == nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"path"
@@ -190,7 +189,7 @@ func (f *Files) loadIceberg(ctx context.Context, at bucket.Location, metadata *i
 		v.read = append(v.read, file)
 		return file, err
 	}))
-	if metadata.ManifestList() != newest && (errors.As(err, new(missing)) || errors.Is(err, fs.ErrNotExist)) {
+	if metadata.ManifestList() != newest && isGone(err) {
 		return nil, *expiredIn(at.Name(), v.version, "a manifest is gone")
 	}
 	if err != nil {

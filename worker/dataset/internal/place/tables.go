@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset/internal/delta"
@@ -32,6 +33,12 @@ type Table struct {
 	// expired is as in a request.
 	expired *Expired
 	deletes iceberg.Deletes
+	// newest is the version that an Iceberg table has now. It is loaded once, when a file of this version is found missing.
+	newest struct {
+		sync.Once
+		table *Table
+		err   error
+	}
 }
 
 // loadedVersion is what all users of a version of a table share.

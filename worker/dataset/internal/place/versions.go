@@ -2,7 +2,9 @@ package place
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"sync"
 
@@ -27,6 +29,34 @@ func expiredIn(table, version, lost string) *Expired {
 	return &Expired{&Fault{table, fmt.Sprintf("its version %s has been vacuumed or has expired, because %s: train on a newer version, "+
 		"and keep versions for longer than a job may take", version, lost)}}
 }
+
+// expiredWith returns Expired if a read has failed because a data file or its deletes are gone, and the table has since replaced
+// them. It returns an outage that keeps it from knowing, and otherwise nil. what precedes the data file's name in the message.
+func (f *Files) expiredWith(ctx context.Context, file *File, what string, failure error) error {
+	if !isGone(failure) {
+		return nil
+	}
+	table := file.Table
+	replaced := table.past
+	if table.iceberg != nil {
+		newest := &table.newest
+		newest.Do(func() { newest.table, newest.err = f.icebergTable(file.fence.Around(ctx), table.at, choice{}) })
+		if bucket.Passing(newest.err, false) {
+			return newest.err
+		}
+		if newest.err == nil { // otherwise all of the table may be away, as on a volume that is not mounted
+			now, live := newest.table.Files[file.inTable]
+			replaced = !live || now.Vector != table.Files[file.inTable].Vector
+		}
+	}
+	if !replaced {
+		return nil
+	}
+	return *expiredIn(table.Name, table.version, fmt.Sprintf("%s %q is gone", what, file.inTable))
+}
+
+// isGone reports whether a read has failed because a file that a table names is not there.
+func isGone(err error) bool { return errors.As(err, new(missing)) || errors.Is(err, fs.ErrNotExist) }
 
 // nameOf names a table as the job would. Its root may differ between machines.
 func (r *request) nameOf(table bucket.Location) string {
@@ -135,16 +165,9 @@ func recall(at bucket.Location, version string) *loadedVersion {
 
 // remember replaces what the process has of a version.
 func remember(v *loadedVersion) {
-	forget(v)
-	loaded.Lock()
-	defer loaded.Unlock()
-	loaded.all = slices.Insert(loaded.all, 0, v)
-	loaded.all = slices.Delete(loaded.all, min(len(loaded.all), versionsKept), len(loaded.all))
-}
-
-// forget makes the next user of a version read it again.
-func forget(v *loadedVersion) {
 	loaded.Lock()
 	defer loaded.Unlock()
 	loaded.all = slices.DeleteFunc(loaded.all, func(other *loadedVersion) bool { return other.at == v.at && other.version == v.version })
+	loaded.all = slices.Insert(loaded.all, 0, v)
+	loaded.all = slices.Delete(loaded.all, min(len(loaded.all), versionsKept), len(loaded.all))
 }
