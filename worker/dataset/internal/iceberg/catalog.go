@@ -57,6 +57,8 @@ type settings struct {
 	Prefix, URI string
 	// Separator stands between the levels of a namespace, and is escaped already.
 	Separator string `json:"namespace-separator"`
+	// Planning is "server" if clients must not read a table's manifests themselves.
+	Planning string `json:"scan-planning-mode"`
 }
 
 func (c *Catalog) readConfig(ctx context.Context) (read config, err error) {
@@ -98,11 +100,11 @@ func (c *Catalog) Load(ctx context.Context, table string) (*Metadata, error) {
 	}
 	separator := cmp.Or(config.Overrides.Separator, config.Defaults.Separator, "%1F")
 	address += "namespaces/" + strings.Join(levels[:last], separator) + "/tables/" + levels[last]
-	var loaded struct {
-		Metadata json.RawMessage
-		File     string `json:"metadata-location"`
-	}
+	var loaded loadedTable
 	if err := c.get(ctx, address, &loaded, "check the names of the namespace and the table"); err != nil {
+		return nil, err
+	}
+	if err := loaded.checkReadable(config); err != nil {
 		return nil, err
 	}
 	m, err := Parse(bytes.NewReader(loaded.Metadata))
@@ -111,6 +113,29 @@ func (c *Catalog) Load(ctx context.Context, table string) (*Metadata, error) {
 	}
 	m.File = loaded.File
 	return m, nil
+}
+
+// loadedTable is the catalog's answer for a table.
+type loadedTable struct {
+	Metadata     json.RawMessage
+	File         string `json:"metadata-location"`
+	Config       settings
+	Restrictions struct {
+		Rows    any   `json:"required-row-filter"`
+		Columns []any `json:"required-column-projections"`
+	} `json:"read-restrictions"`
+}
+
+// checkReadable refuses a table whose files may hold rows or values that the catalog withholds from this client.
+func (t *loadedTable) checkReadable(catalog config) error {
+	planning := cmp.Or(t.Config.Planning, catalog.Overrides.Planning, catalog.Defaults.Planning, "client")
+	if !strings.EqualFold(planning, "client") {
+		return errors.New(unsupported("scans that its catalog must plan (scan-planning-mode)"))
+	}
+	if rows := t.Restrictions.Rows; rows != nil && rows != true || len(t.Restrictions.Columns) > 0 {
+		return errors.New(unsupported("a row filter or masked columns (read-restrictions)"))
+	}
+	return nil
 }
 
 func (c *Catalog) checkAddress() string {

@@ -127,3 +127,25 @@ func TestSecretsStayWithTheirHostsAndOutOfErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestATableIsRefusedIfItsCatalogWithholdsSomeOfIt(t *testing.T) {
+	const client, server = `{"scan-planning-mode": "client"}`, `{"scan-planning-mode": "server"}`
+	// One answer serves as the catalog's configuration and as the table.
+	for members, want := range map[string]string{
+		`"config": ` + server:                              "must plan",
+		`"overrides": ` + server:                           "must plan",
+		`"defaults": ` + server:                            "must plan",
+		`"defaults": ` + server + `, "config": ` + client:  "",
+		`"overrides": ` + client + `, "config": ` + server: "must plan",
+		`"config": {"scan-planning-mode": "CLIENT"}`:       "",
+
+		`"read-restrictions": {"required-row-filter": {"type": "not-null", "term": "a"}}`:       "read-restrictions",
+		`"read-restrictions": {"required-column-projections": [{"field-id": 1}]}`:               "read-restrictions",
+		`"read-restrictions": {"required-row-filter": true, "required-column-projections": []}`: "",
+	} {
+		err := load(t, "URI="+serve(t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{"+members+", "+table[1:]) }))
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", members, err, want)
+		}
+	}
+}
