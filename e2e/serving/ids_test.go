@@ -51,7 +51,7 @@ func TestAUsersIDMeansTheSameOnEveryRoute(t *testing.T) {
 	past := shopEvents(1, 3000, 0, 30)
 	shop := newShop(t, past)
 	shop.train("run", 0)
-	s := serve(t, "--model", shop.at("run"), "--events", shop.at("live"))
+	s := serve(t, "--model", "shop="+shop.at("run"), "--events", shop.at("live"))
 	history := func(user string) wish {
 		items, actions := []string{}, []string{}
 		for _, e := range past {
@@ -81,6 +81,19 @@ func TestAUsersIDMeansTheSameOnEveryRoute(t *testing.T) {
 	check("a record with its own history", s.scores(wish{"records": []wish{{"user": "u1", "item": "p21"}, given}}), []float32{want[0], other[1]})
 	if _, err := s.post("/v1/predict", wish{"records": []wish{{"user": "nobody", "item": "p21"}}, "strict": true}, new(any)); err == nil {
 		t.Error("a strict request has an unknown user, and is answered")
+	}
+	for user, warns := range map[string]bool{"u1": false, "nobody": true} {
+		const body = `{"inputs": [{"name": "user", "datatype": "BYTES", "shape": [1], "data": [%q]}, {"name": "item", "datatype": "BYTES", "shape": [1], "data": ["p21"]}]}`
+		r, err := s.web.Post(s.scheme+s.http+"/v2/models/shop/infer", "application/json", strings.NewReader(fmt.Sprintf(body, user)))
+		if err == nil {
+			err = read(r, new(any))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if warning := r.Header.Get("Fathom-Warning"); strings.Contains(warning, "new users") != warns {
+			t.Errorf("the Open Inference Protocol answers for the user %s with the warning %q", user, warning)
+		}
 	}
 
 	m, err := scoring.Open(t.Context(), shop.at("run"), nil)

@@ -158,6 +158,9 @@ func (s *Server) infer(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer q.Close()
 	x.release()
+	if warning := q.Unfilled.Warning(q.Model()); warning != "" {
+		w.Header().Set(warningHeader, warning)
+	}
 	x.inputs.items.warn(w.Header())
 	in.respond(w, r.PathValue("model"), q, outputs)
 	return nil
