@@ -126,6 +126,9 @@ func (m *Metadata) Choose(version string) bool {
 	number, schemaNumber, hasSchema := strings.Cut(version, ".")
 	id, err := strconv.ParseInt(number, 10, 64)
 	ref, named := m.Refs[version]
+	if version == "main" && !named { // that branch is always the current snapshot, also in metadata without refs
+		return true
+	}
 	if err != nil || m.snapshot(&id) == nil {
 		id, hasSchema = ref.Snapshot, false
 		if !named {

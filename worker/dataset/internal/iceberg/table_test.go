@@ -172,7 +172,7 @@ func TestVersionsNameASnapshotAndItsSchema(t *testing.T) {
 		t.Errorf("the current version is %q", current)
 	}
 	for version, want := range map[string]string{
-		"10": "10", "10.0": "10", "20.1": "20.1", "5": "5.1", "v1.2": "10", "2026": "10.1", "gone": "", "11": "", "10.2": "", "10.x": "",
+		"10": "10", "10.0": "10", "20.1": "20.1", "5": "5.1", "v1.2": "10", "2026": "10.1", "main": "20.1", "gone": "", "11": "", "10.2": "", "10.x": "",
 	} {
 		m := parsed(t, members)
 		if ok := m.Choose(version); ok != (want != "") || ok && m.Chosen() != want {
