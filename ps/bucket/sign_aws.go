@@ -3,10 +3,12 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -23,16 +25,21 @@ func init() { sign = signForAWS }
 // regionalHost matches the endpoints of AWS, such as glue.eu-west-1.amazonaws.com.
 var regionalHost = regexp.MustCompile(`\.([a-z]{2}(?:-[a-z]+)+-\d+)\.(?:vpce\.)?(?:amazonaws\.com(?:\.cn)?|api\.aws)$`)
 
-// signers has the credentials of each region, because some take a request to get.
+// signers has the credentials for each region and choice of settings, because some take a request to get.
 var signers sync.Map
 
-func signForAWS(r *http.Request, service string) error {
-	region, err := regionOf(r)
+func signForAWS(r *http.Request, service string, store Location) error {
+	settings, _ := url.ParseQuery(store.settings) // Parse has read them
+	region, err := regionOf(r, settings)
 	if err != nil {
 		return err
 	}
-	known, _ := signers.LoadOrStore(region, aws.NewCredentialsCache(aws.CredentialsProviderFunc(func(ctx context.Context) (aws.Credentials, error) {
-		return credentialsOfS3(ctx, &url.URL{Scheme: "s3", Host: "any", RawQuery: url.Values{"region": {region}}.Encode()})
+	// Only these settings choose the credentials. A role is assumed at the endpoint.
+	maps.DeleteFunc(settings, func(name string, _ []string) bool { return name != "profile" && name != "role" && name != "endpoint" })
+	settings.Set("region", region)
+	chosen := settings.Encode()
+	known, _ := signers.LoadOrStore(chosen, aws.NewCredentialsCache(aws.CredentialsProviderFunc(func(ctx context.Context) (aws.Credentials, error) {
+		return credentialsOfS3(ctx, &url.URL{Scheme: "s3", Host: "any", RawQuery: chosen})
 	})))
 	credentials, err := known.(*aws.CredentialsCache).Retrieve(r.Context())
 	if err != nil {
@@ -43,14 +50,15 @@ func signForAWS(r *http.Request, service string) error {
 	return v4.NewSigner().SignHTTP(r.Context(), credentials, r, noBody, service, region, time.Now())
 }
 
-// regionOf returns the region that the host of a request names, or else the usual one.
-func regionOf(r *http.Request) (string, error) {
+// regionOf returns the region that the host of a request names, or else that of the environment or the profile, or else the store's.
+func regionOf(r *http.Request, settings url.Values) (string, error) {
 	if found := regionalHost.FindStringSubmatch(r.URL.Hostname()); found != nil {
 		return found[1], nil
 	}
-	usual, err := config.LoadDefaultConfig(r.Context())
-	if err == nil && usual.Region == "" {
+	usual, err := config.LoadDefaultConfig(r.Context(), config.WithSharedConfigProfile(settings.Get("profile")))
+	region := cmp.Or(usual.Region, settings.Get("region"))
+	if err == nil && region == "" {
 		err = errors.New("the region is not known: set AWS_REGION")
 	}
-	return usual.Region, err
+	return region, err
 }

@@ -12,6 +12,8 @@ import (
 	"net/url"
 	"os"
 	"strings"
+
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // Catalog is a REST catalog. Jobs know only its name. The address comes from the environment as the secrets do, so that no job
@@ -21,13 +23,16 @@ type Catalog struct {
 	variables      string
 	uri, warehouse string
 	login          login
-	contact        *contact
-	log            *slog.Logger
+	// at has the settings of the store, which choose the credentials for a signature.
+	at      bucket.Location
+	contact *contact
+	log     *slog.Logger
 }
 
-// CatalogNamed returns the catalog that the environment has under a name. Requests that are tried again are told to log.
-func CatalogNamed(name string, log *slog.Logger) (*Catalog, error) {
-	c := &Catalog{log: log, variables: "FATHOM_CATALOG_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))}
+// CatalogAt returns the catalog that the environment has under the name in a location. Requests that are tried again are told to log.
+func CatalogAt(at bucket.Location, log *slog.Logger) (*Catalog, error) {
+	name := at.Bucket
+	c := &Catalog{at: at, log: log, variables: "FATHOM_CATALOG_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))}
 	c.uri = strings.TrimRight(c.setting("URI"), "/")
 	c.warehouse = c.setting("WAREHOUSE")
 	if origin(c.uri) == "" {

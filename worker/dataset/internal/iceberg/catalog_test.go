@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 const table = `{"metadata": {"format-version": 2}}`
@@ -25,7 +27,7 @@ func load(t *testing.T, settings ...string) error {
 		name, value, _ := strings.Cut(setting, "=")
 		t.Setenv("FATHOM_CATALOG_OWN_"+name, value)
 	}
-	c, err := CatalogNamed("own", slog.New(slog.DiscardHandler))
+	c, err := CatalogAt(bucket.Location{Bucket: "own"}, slog.New(slog.DiscardHandler))
 	if err == nil {
 		_, err = c.Load(t.Context(), "eu.shop.clicks")
 	}
@@ -113,8 +115,8 @@ func TestSecretsStayWithTheirHostsAndOutOfErrors(t *testing.T) {
 	})
 	usual := []string{"URI=" + catalog + "/away", "CREDENTIAL=id:" + secret, "OAUTH2_SERVER_URI=" + login, "HEADERS=Key=" + secret + ", Tenant=eu=1"}
 	for setting, want := range map[string]string{
-		"SCOPE=a b":                                 "",
-		"URI=" + catalog + "/near":                  "",
+		"SCOPE=a b":                "",
+		"URI=" + catalog + "/near": "",
 		"OAUTH2_SERVER_URI=" + login + "/refuses":   "401 Unauthorized: check FATHOM_CATALOG_OWN_CREDENTIAL",
 		"OAUTH2_SERVER_URI=" + login + "/garbles":   "gives no token",
 		"OAUTH2_SERVER_URI=" + login + "/moved":     "307",

@@ -105,7 +105,7 @@ func (c *Catalog) authorize(r *http.Request, renew bool) (err error) {
 	token := c.login.token
 	switch {
 	case c.login.service != "":
-		if err := bucket.Sign(r, c.login.service); err != nil {
+		if err := bucket.Sign(r, c.login.service, c.at); err != nil {
 			return fmt.Errorf("%s_SIGV4 is set, but the request cannot be signed: %w", c.variables, err)
 		}
 		return nil

@@ -130,7 +130,7 @@ func icebergFailure(err error, table bucket.Location) error {
 
 // PingCatalog is dataset.PingCatalog.
 func PingCatalog(ctx context.Context, table bucket.Location) error {
-	catalog, err := iceberg.CatalogNamed(table.Bucket, slog.New(slog.DiscardHandler))
+	catalog, err := iceberg.CatalogAt(table, slog.New(slog.DiscardHandler))
 	if err == nil {
 		err = catalog.Ping(ctx)
 	}
@@ -205,7 +205,7 @@ func (f *Files) loadIceberg(ctx context.Context, at bucket.Location, metadata *i
 // icebergMetadata returns the metadata that a table has now.
 func (f *Files) icebergMetadata(ctx context.Context, at bucket.Location) (m *iceberg.Metadata, err error) {
 	if at.Scheme == bucket.Catalog {
-		catalog, err := iceberg.CatalogNamed(at.Bucket, f.log)
+		catalog, err := iceberg.CatalogAt(at, f.log)
 		if err != nil {
 			return nil, fmt.Errorf("its catalog is unknown: %w", err)
 		}
