@@ -21,7 +21,7 @@ FEW_RECORDS = 64
 def location(path: StrPath) -> str:
     """Return a URL as it is, and a path as an absolute one."""
     text = os.fspath(path)
-    return text if re.match(r"\w+://", text) else os.path.abspath(os.path.expanduser(text))
+    return text if re.match(r"\w+://|file:/", text) else os.path.abspath(os.path.expanduser(text))
 
 
 def locations(data: Data) -> list[str]:
