@@ -68,14 +68,10 @@ func (w *walk) checkOtherTables(m *match) error {
 		if fault == nil && err == nil && path.Ext(m.at.Path) == ".parquet" && !isPartition(folder) {
 			fault, err = w.hudiIn(folder)
 		}
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case fault == nil:
-		case m.inside == "" && path.Ext(w.at.Path) == ".parquet": // as releases up to 0.7 have advised
-			w.noteDoubt(Fault{fault.File, fault.Msg + "; the files of your pattern are read as they are"})
-			return nil
-		default:
+		}
+		if fault != nil {
 			return fault
 		}
 	}

@@ -70,16 +70,15 @@ func TestOnlyCommittedFilesCount(t *testing.T) {
 			"hashed/data/0110":       "error: hashed: is an Iceberg table",
 			"hashed/data/*/*/*/*":    "error: hashed: is an Iceberg table",
 			"hudi/2026/0*":           "error: hudi: is a Hudi table",
+
+			"hashed/data/*/*/*/*.parquet": "error: hashed: is an Iceberg table",
+			"hudi/2026/*/*.parquet":       "error: hudi: is a Hudi table",
 		} {
 			found, err := newFiles(t, NewCache(t.TempDir(), 0)).Find(t.Context(), root, name, false)
 			got := strings.Join(names(found), " ")
 			if words, fails := strings.CutPrefix(want, "error: "); fails != (err != nil) || fails && !strings.Contains(err.Error(), words) || !fails && got != want {
 				t.Errorf("%s in %s: %q, %v, want %q", name, root, got, err, want)
 			}
-		}
-		files := newFiles(t, NewCache(t.TempDir(), 0))
-		if found, err := files.Find(t.Context(), root, "hashed/data/*/*/*/*.parquet", false); len(found) != 1 || len(files.Doubts()) != 1 {
-			t.Errorf("a pattern for the files of an Iceberg table gives %v, %v, and the doubts %v", found, err, files.Doubts())
 		}
 	}
 }

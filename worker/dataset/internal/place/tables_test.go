@@ -61,7 +61,6 @@ func TestTables(t *testing.T) {
 			"all/delta/day=1":                     "z.parquet a.parquet",
 			"all/delta/*/*.parquet":               "z.parquet a.parquet",
 			"all/delta/day=1/uncommitted.parquet": "uncommitted.parquet",
-			"iceberg/data/*/*.parquet":            "a.parquet",
 		} {
 			found, err := files.Find(t.Context(), root, name, false)
 			if got := strings.Join(names(found), " "); err != nil || got != want {
