@@ -20,6 +20,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
@@ -88,6 +89,9 @@ func NewEventWriter(d job.Data) (*EventWriter, error) {
 func (w *EventWriter) Check(e SentEvent) error {
 	if ids := IDsOf(w.d); ids.Key(e.User) == 0 || ids.Key(e.Item) == 0 {
 		return errors.New("it needs a user and an item")
+	}
+	if encode.RoundedText(e.User) || encode.RoundedText(e.Item) { // training would refuse its file
+		return errors.New(encode.RoundedID)
 	}
 	if e.Action != "" && w.d.Events.Action == "" {
 		return errors.New("it has an action, and the model's log has none: leave it out, or train with spec.data.events.action")

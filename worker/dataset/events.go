@@ -51,16 +51,8 @@ type Event struct {
 	ItemID, Action string
 	Time           int64
 	UserID         string
-	// Rounded says that a floating-point number has lost digits of the user's id or the item's.
-	Rounded bool
 	// Where returns the file and the line. It is valid only while ReadEvents calls back with the event.
 	Where func() string
-}
-
-// RoundedIDs is the notice about so many events that are Rounded.
-func RoundedIDs(n int64, e *job.Events) string {
-	return fmt.Sprintf("%s in column %q or %q beyond what the floating-point numbers of the file can tell apart, so different ids are read as one: store ids as integers or text",
-		counted(n, "event has a whole number", "events have whole numbers"), e.User, e.Item)
 }
 
 // ReadEvents calls f with the events in a share of the training files. It returns how many bad records it has skipped.
@@ -96,18 +88,21 @@ func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) 
 		}
 		for ; n < int(r.Rec.NumRows()) && err == nil; n++ {
 			row := [len(roles)]string{2: "0"}
-			rounded := false
+			var rounded error
 			for c, role := range roleOf {
 				column := r.Rec.Column(1 + s.schema.Fields[c].Col)
 				row[role] = cells.Shown(column, n)
-				rounded = rounded || role < 2 && encode.RoundedCell(column, row[role])
+				if role < 2 && encode.RoundedCell(column, row[role]) && ids.Key(row[role]) != 0 {
+					rounded = fmt.Errorf("in column %q, %s", roles[role], encode.RoundedID)
+				}
 			}
 			at, wrong := EventTime(row[2], &d)
+			wrong = cmp.Or(wrong, rounded)
 			for ; len(broken) > 0 && broken[0].Row == n; broken = broken[1:] {
 				wrong = errors.New(broken[0].Msg)
 			}
 			if wrong == nil {
-				err = f(Event{ids.Key(row[0]), ids.Key(row[1]), strings.TrimSpace(row[1]), strings.TrimSpace(row[3]), at, strings.TrimSpace(row[0]), rounded, line})
+				err = f(Event{ids.Key(row[0]), ids.Key(row[1]), strings.TrimSpace(row[1]), strings.TrimSpace(row[3]), at, strings.TrimSpace(row[0]), line})
 			} else if bad++; bad > d.MaxBadRecords {
 				where := r.At(n, -1)
 				where.Msg = wrong.Error() + "; correct it, or raise spec.data.max_bad_records"

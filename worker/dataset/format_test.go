@@ -289,7 +289,7 @@ func TestColumnTypes(t *testing.T) {
 		{arrow.PrimitiveTypes.Uint32, `[4294967295, null, 7]`, "4294967295 - 7"},
 		{arrow.PrimitiveTypes.Uint64, `[9223372036854775808, null, 7]`, "9223372036854775808 - 7"},
 		{arrow.PrimitiveTypes.Float32, `[0.1, null, 3]`, "0.1 - 3"},
-		{arrow.PrimitiveTypes.Float64, `[1e21, null, -0.25]`, "1000000000000000000000 - -0.25"},
+		{arrow.PrimitiveTypes.Float64, `[1e15, null, -0.25]`, "1000000000000000 - -0.25"},
 		{arrow.FixedWidthTypes.Float16, `[0.5, null, 3]`, "0.5 - 3"},
 		{arrow.FixedWidthTypes.Boolean, `[true, null, false]`, "true - false"},
 		{arrow.BinaryTypes.LargeString, `["a", "", "c"]`, "a - c"},

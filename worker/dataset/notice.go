@@ -222,15 +222,12 @@ func (f *findings) merge(tallies []fault.Tally) {
 // noticeOf puts a tally into words.
 func noticeOf(t *fault.Tally, s *schema.Schema) Notice {
 	n := Notice{File: t.First.File, Line: t.First.Line, Count: t.Count}
-	if t.Kind == fault.OddCut || t.Kind == fault.OddLarge || t.Kind == fault.OddLeak {
+	if t.Kind == fault.OddCut || t.Kind == fault.OddLeak {
 		n.Field = s.Named(t.Field).Name
 	}
 	switch t.Kind {
 	case fault.OddCut:
 		n.Text = cutText(s.Named(t.Field), t.Count, t.Most)
-	case fault.OddLarge:
-		n.Text = counted(t.Count, "value is a whole number", "values are whole numbers") +
-			" beyond what the floating-point numbers of the file can tell apart: store ids as integers or text"
 	case fault.OddLeak:
 		n.Text = fmt.Sprintf("in %d records the history ends with the record's own item, which leaks the answer: keep only the events before the record", t.Count)
 	case fault.OddUnlabelled:

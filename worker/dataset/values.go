@@ -307,6 +307,9 @@ func (v *Values) key(i int, f *schema.Field, x Value) (k shard.Key) {
 	if f.Part != "" {
 		return encode.PartKey(f, v.time(f, x))
 	}
+	if x.kind == valueFloat {
+		v.e.CheckFloatID(0, f, x.float, x.bits)
+	}
 	if f.Speller != nil && x.kind != valueText {
 		if text, ok := x.appendText(nil); ok {
 			x = Text(text)

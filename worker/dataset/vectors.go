@@ -183,6 +183,11 @@ func (v *vectorReader) batch(r *cells.Records) error {
 	if err := e.EncodeField(0, ids, r.Rec.Column(1+ids.Col)); err != nil {
 		return &InputError{File: r.At(0, -1).File, Msg: fmt.Sprintf("column %q: %v", ids.Column, err)}
 	}
+	if len(e.Faults) > 0 {
+		bad := r.At(e.Faults[0].Row, e.Faults[0].Col)
+		bad.Msg = e.Faults[0].Msg
+		return &bad
+	}
 	if err := v.read(r); err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 func (at *plan) tell(format string, a ...any) {
@@ -24,9 +23,6 @@ func (at *plan) note(n int64, what string) {
 func (at *plan) noteSurvey(s *survey, e *job.Events, listed []uint64) {
 	at.note(s.Tally.Bad, "bad records that are skipped")
 	at.note(s.Tally.Anonymous, "events that are skipped because they lack a user or an item")
-	if s.Rounded > 0 {
-		at.tell("%s", dataset.RoundedIDs(s.Rounded, e))
-	}
 	if len(e.Forget) > 0 {
 		found := slices.DeleteFunc(slices.Clone(listed), func(user uint64) bool { _, has := s.Removed[user]; return !has })
 		advice := ""

@@ -32,9 +32,9 @@ type tally struct {
 // survey merges to the same result in any order.
 type survey struct {
 	Tally tally
-	// Choices counts the events whose action has a weight, and Rounded those of the log with an id that a float has rounded.
-	Choices, Rounded int64
-	Items            map[uint64]string
+	// Choices counts the events whose action has a weight.
+	Choices int64
+	Items   map[uint64]string
 	// Actions says of each whether the earlier model has it.
 	Actions map[string]bool
 	// Removed has the users whose events were dropped, and says of each whether the earlier model has some.
@@ -126,9 +126,6 @@ func (w *piece) survey(ctx context.Context) (s survey, err error) {
 		if s.Actions[e.Action] = earlier; len(s.Actions) > actionsMax {
 			return inputError("column %q has more than %d different actions: name a column with kinds of events, or none", settings.Action, actionsMax)
 		}
-		if e.Rounded {
-			s.Rounded++
-		}
 		if settings.Weight(e.Action) <= 0 {
 			return nil
 		}
@@ -172,7 +169,7 @@ func trimmed(sample []moment) []moment {
 func (s *survey) add(more survey, continues bool) {
 	a, b := s.Tally, more.Tally
 	s.Tally = tally{a.Events + b.Events, a.Earlier + b.Earlier, a.Bad + b.Bad, a.Anonymous + b.Anonymous, a.Forgotten + b.Forgotten, a.Sum + b.Sum}
-	s.Choices, s.Rounded = s.Choices+more.Choices, s.Rounded+more.Rounded
+	s.Choices += more.Choices
 	for key, id := range more.Items {
 		s.addItem(key, id)
 	}

@@ -46,7 +46,7 @@ const returnsMin = 0.05
 // readEvents counts the actions and the repeats. It reads all events of some pairs of user and item, because a sample of the
 // lines would hide that pairs recur.
 func (d *Draft) readEvents(ctx context.Context, events int64) error {
-	data, pairs, rounded := d.data, map[[2]uint64][]int64{}, int64(0)
+	data, pairs := d.data, map[[2]uint64][]int64{}
 	data.MaxBadRecords, d.actions = math.MaxInt64, map[string]int64{}
 	chosen := map[string]bool{}
 	byAction := map[[2]uint64][]int64{} // a purchase after its view is no return
@@ -65,9 +65,6 @@ func (d *Draft) readEvents(ctx context.Context, events int64) error {
 		if e.User != 0 && e.Item != 0 {
 			times.Add(e)
 		}
-		if e.Rounded {
-			rounded++
-		}
 		if pair := [2]uint64{e.User, e.Item}; e.User != 0 && e.Item != 0 && chosen[e.Action] && random.Word(e.User, e.Item)%uint64(1+events/500_000) == 0 {
 			pairs[pair] = append(pairs[pair], e.Time)
 			pair[1] ^= ids.Key(e.Action)
@@ -80,9 +77,6 @@ func (d *Draft) readEvents(ctx context.Context, events int64) error {
 			d.warn("%d records are bad, the first at %v", bad, err)
 			err = nil
 		}
-	}
-	if rounded > 0 {
-		d.warn("%s", dataset.RoundedIDs(rounded, d.data.Events))
 	}
 	if err != nil {
 		return err

@@ -220,7 +220,7 @@ func (c *chooser) settleNumbers(singles []candidate) []candidate {
 	for k, one := range singles {
 		i := one.of[0]
 		f := c.fields[i]
-		if f.Type != typeNumeric || f.given || !f.of.numeric() || f.Until != "" {
+		if f.Type != typeNumeric || f.given || !f.of.numeric() || f.of.rounded() || f.Until != "" {
 			continue
 		}
 		exact := c.s.categories(f)

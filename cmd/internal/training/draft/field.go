@@ -154,6 +154,8 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 	case c.dayNumbers() && c.named("date", "datetime", "timestamp", "dt", "day", "at") && c.hint() == noHint:
 		f = f.asNumber()
 		d.warn("%s seems to have a spreadsheet's day numbers, such as %.8g, and is read as plain numbers; write dates such as 2026-04-08 to get weekdays and a holdout by time", quote(c.name), c.max)
+	case c.roundedAmount(s):
+		f = f.asNumber()
 	case different <= 2:
 		f = f.asCategory()
 	case c.whole:

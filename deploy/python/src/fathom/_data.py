@@ -71,7 +71,7 @@ def _plain(values: list[Any]) -> bool:
     present = [value for value in values if value is not None]
     kinds = set(map(type, present))
     if kinds == {float}:
-        return all(abs(value) < 2**53 for value in present)  # a larger one may be a rounded id, which gets a warning
+        return all(abs(value) < 2**53 for value in present)  # a larger one may be a rounded id, which is refused with its column's name
     if kinds == {str}:
         return all(map(str.isprintable, present))  # which excludes halves of surrogate pairs
     return kinds in (set(), {int}, {bool})

@@ -1,19 +1,15 @@
 package encode
 
 import (
-	"bytes"
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
-	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
-	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
@@ -32,6 +28,11 @@ const memoSlots = 1024
 func (e *Encoder) encodeCategories(i int, f *schema.Field, c *Column, a arrow.Array) error {
 	n := a.Len()
 	c.Keys = slices.Grow(c.Keys, n)[:n]
+	if arrow.IsFloating(a.DataType().ID()) {
+		if err := e.checkFloatIDs(f, a); err != nil {
+			return err
+		}
+	}
 	if f.Speller != nil {
 		return e.encodeSpelled(i, f, c, a)
 	}
@@ -45,7 +46,7 @@ func (e *Encoder) encodeCategories(i int, f *schema.Field, c *Column, a arrow.Ar
 			if c.Keys[r] = missing; a.IsValid(r) {
 				v := at(r)
 				if !raw {
-					v = e.Value(r, i, v)
+					v = e.idText(r, f, v)
 				}
 				if len(v) > 0 {
 					c.Keys[r] = f.Hash.Bytes(v)
@@ -66,57 +67,6 @@ func (e *Encoder) encodeCategories(i int, f *schema.Field, c *Column, a arrow.Ar
 	}
 	return nil
 }
-
-// Value returns the normal form of a text of a row, empty when it means that there is
-// no value.
-func (e *Encoder) Value(row, i int, v []byte) []byte {
-	n := e.Schema.Normal
-	if n == nil || len(v) == 0 || n.Plain(v) {
-		return v
-	}
-	normal := n.Unusual(&e.text, v)
-	if len(normal) >= largeDigits && roundedText(string(normal), bytes.ContainsAny(v, ".eE"), 64) {
-		e.event(row, i, fault.OddLarge, 1)
-	}
-	return normal
-}
-
-// Rounded reports whether a float of so many bits is a whole number that may stand for several.
-func Rounded(v float64, bits int) bool {
-	exact := float64(1 << 53)
-	switch bits {
-	case 16:
-		exact = 1 << 11
-	case 32:
-		exact = 1 << 24
-	}
-	return math.Abs(v) >= exact && v == math.Trunc(v)
-}
-
-// roundedText is Rounded for the text of a number, if that was written as a float.
-func roundedText(number string, float bool, bits int) bool {
-	if !float {
-		return false
-	}
-	x, err := decimal.Parse(number, 64)
-	return err == nil && Rounded(x, bits)
-}
-
-// RoundedCell is Rounded for a value of a column, as cells.Shown has written it.
-func RoundedCell(a arrow.Array, text string) bool {
-	stored := a.DataType()
-	if dictionary, ok := stored.(*arrow.DictionaryType); ok {
-		stored = dictionary.ValueType
-	}
-	if t, ok := stored.(arrow.FixedWidthDataType); ok && arrow.IsFloating(t.ID()) {
-		return roundedText(text, true, t.BitWidth())
-	}
-	return roundedText(strings.TrimSpace(text), strings.ContainsAny(text, ".+"), 64) // a code such as 12e345 is no number
-}
-
-// largeDigits is the number of digits from which on a float64 may stand for several
-// integers.
-const largeDigits = 16
 
 // encodeTyped encodes one value per row of a column that is not text.
 func (e *Encoder) encodeTyped(i int, f *schema.Field, c *Column, a arrow.Array) error {
@@ -141,9 +91,6 @@ func (e *Encoder) encodeTyped(i int, f *schema.Field, c *Column, a arrow.Array) 
 		values, err := e.Floats(a)
 		for r, v := range values {
 			c.Keys[r] = e.FloatKey(f, v, max(bits, 32))
-			if Rounded(v, bits) {
-				e.event(r, i, fault.OddLarge, 1)
-			}
 		}
 		return err
 	}

@@ -189,7 +189,7 @@ func (e *Encoder) AddSplit(row, i int, f *schema.Field, c *Column, rest string) 
 	for more := rest != ""; more && len(c.Keys)-from < f.ValuesMax; {
 		var v string
 		v, rest, more = strings.Cut(rest, f.Separator)
-		item := e.Value(row, i, cells.UnsafeBytes(v))
+		item := e.idText(row, f, cells.UnsafeBytes(v))
 		if len(item) == 0 {
 			continue
 		}

@@ -72,7 +72,7 @@ func (e *Encoder) AddEvents(row, i int, f *schema.Field, c *Column, text string)
 		k := f.Hash.Missing()
 		if v := cells.UnsafeBytes(event); !f.Numeric {
 			k = e.TextKey(row, i, f, v)
-		} else if len(e.Value(row, i, v)) > 0 {
+		} else if len(e.Schema.Normal.Value(&e.text, v)) > 0 {
 			k, _ = e.Number(row, f, e.TextNumber(row, f, v))
 		}
 		c.Keys = append(c.Keys, k)

@@ -18,7 +18,12 @@ import (
 
 // TextKey returns the key of a text in a row, spelled as the field had such values in training.
 func (e *Encoder) TextKey(row, i int, f *schema.Field, v []byte) shard.Key {
-	if v = e.Value(row, i, v); len(v) == 0 {
+	return e.normalKey(row, f, e.idText(row, f, v))
+}
+
+// normalKey is TextKey for a text in its normal form.
+func (e *Encoder) normalKey(row int, f *schema.Field, v []byte) shard.Key {
+	if len(v) == 0 {
 		return f.Hash.Missing()
 	}
 	if f.Speller != nil {
@@ -37,10 +42,15 @@ func (e *Encoder) encodeSpelled(i int, f *schema.Field, c *Column, a arrow.Array
 	if text == nil {
 		return cells.Unsupported(a)
 	}
+	exact := arrow.IsDecimal(a.DataType().ID()) // although its texts look like those of floats
 	var buf []byte
 	for r := range c.Keys {
 		buf = text(buf[:0], r)
-		c.Keys[r] = e.TextKey(r, i, f, buf)
+		if exact {
+			c.Keys[r] = e.normalKey(r, f, e.Schema.Normal.Value(&e.text, buf))
+		} else {
+			c.Keys[r] = e.TextKey(r, i, f, buf)
+		}
 	}
 	return nil
 }

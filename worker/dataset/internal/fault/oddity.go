@@ -5,7 +5,6 @@ type Oddity int
 
 const (
 	OddCut        Oddity = iota // more values than a field takes
-	OddLarge                    // integers that a float cannot tell apart
 	OddUnlabelled               // a record without a label, where others have one
 	OddWeightless               // a scored record whose weight is 0 or unusable
 	OddClass                    // a scored record of a class that the model lacks; its field is the task
