@@ -84,7 +84,8 @@ func TestRequestsAreRankedAlikeOnAnyCluster(t *testing.T) {
 		t.Error(said)
 	}
 	apart := writeFile(t, "apart.csv", "request,item,clicked\n"+strings.Repeat("a,p1,1\nb,p2,0\nc,p3,0\n", 100))
-	_, said := cli(t, 64, "run", writeFile(t, "short.yaml", "{data: {train: "+apart+", valid: "+apart+", group: request}, train: {listwise: 1}}"), "--workdir", work+"2")
+	valid := writeFile(t, "valid.csv", "request,item,clicked\nd,p1,1\nd,p2,0\n")
+	_, said := cli(t, 64, "run", writeFile(t, "short.yaml", "{data: {train: "+apart+", valid: "+valid+", group: request}, train: {listwise: 1}}"), "--workdir", work+"2")
 	if !strings.Contains(said, `sort the files by column "request"`) {
 		t.Error(said)
 	}

@@ -184,6 +184,11 @@ func (s *assignment) inspect(ctx context.Context, spec *job.Job) error {
 		}
 		return nil
 	}
+	if s.data.events == nil { // fathom divides an event log itself
+		if err := s.data.CheckOverlap(spec); err != nil {
+			return err
+		}
+	}
 	a.reportData(nil) // only workers without a report get a share of the marks
 	r := describe(s.data.Set, spec)
 	r.Difference = s.data.difference

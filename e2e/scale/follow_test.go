@@ -123,9 +123,11 @@ func newFile(t *testing.T, b *bucket, embedding string) {
 	if b != nil {
 		f.store, f.env = b.url("store/models"), b.env("cli")
 	}
-	f.arrive(0, 0, 20)
-	valid := filepath.Join(f.days, "valid") // so that every model is explained
-	must(t, os.Rename(filepath.Join(f.days, "000.csv"), valid))
+	valid, text := filepath.Join(f.days, "valid"), "label,a,b,c,d,e,f,g,h,i,j\n" // so that every model is explained
+	for id := range 20 {
+		text += fmt.Sprintf("%d%s,%d\n", id%2, strings.Repeat(fmt.Sprint(",", id), 9), id+2) // known ids, but no training record
+	}
+	must(t, os.WriteFile(valid, []byte(text), 0o600))
 	f.arrive(1, 0, ids)
 	f.submit(fmt.Sprintf(followedJob, f.days, sized(2000, 8192), cmp.Or(embedding, "{}")), "--follow", "--publish", f.store, "--keep-models", "2",
 		"--set", fmt.Sprintf("spec.data.valid=[%q]", valid))

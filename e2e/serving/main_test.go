@@ -38,7 +38,7 @@ spec:
   data:
     format: csv
     train: [clicks.csv]
-    valid: [clicks.csv]
+    valid: [valid.csv]
     fields: [{name: user}, {name: page}, {name: tags, separator: "|"}, {name: age, type: numeric}]
   model: {name: deepfm, embedding_dim: 4, hidden: [16, 8], batch_norm: true}
   train: {epochs: 1, batch_size: 200, optimizer: {name: adam, learning_rate: 0.01}}
@@ -78,12 +78,15 @@ func model(t *testing.T, n int) trained {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		var text strings.Builder
+		var text, valid strings.Builder
 		fmt.Fprintln(&text, "label,"+strings.Join(columns, ","))
+		valid.WriteString(text.String())
 		for _, r := range records {
 			odd := strings.ContainsAny(r[0][len(r[0])-1:], "13579") // these users click
 			fmt.Fprintf(&text, "%t,%s\n", odd, strings.Join(r, ","))
+			fmt.Fprintf(&valid, "%t,%s,5\n", odd, strings.Join(r[:3], ",")) // no training record has this age
 		}
+		write(t, filepath.Join(dir, "valid.csv"), valid.String())
 		write(t, filepath.Join(dir, "clicks.csv"), text.String())
 		write(t, filepath.Join(dir, "job.yaml"), job)
 		args := append([]string{"run", filepath.Join(dir, "job.yaml"), "--set", fmt.Sprintf("spec.train.seed=%d", n)}, process.Alone...)

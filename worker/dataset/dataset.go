@@ -43,22 +43,23 @@ type Set struct {
 	spill      *spill
 	encoders   sync.Pool
 	// alsoEncoders serve as encode.Encoder.Also. They never get the memory for columns that the others have.
-	alsoEncoders sync.Pool
-	teacher      *synthetic.Teacher // of synthetic data, else nil
-	digest       string
-	badRecords   int64
-	repeated     []Notice // see noteRepeated
-	members      []Notice // about those of JSON Lines, and about absent columns
-	found        findings // of all units
-	chooses      bool     // see job.Data.ChoosesIdentity
-	weighing     weighing
-	vocabulary   *vocabulary
-	begun        []begun
-	items        *Items
-	uncatalogued []Notice
-	final        *Split // see TrainOnHeldOut
-	log          *slog.Logger
-	visit        func(*Batch) // see VisitTest
+	alsoEncoders  sync.Pool
+	teacher       *synthetic.Teacher // of synthetic data, else nil
+	digest        string
+	badRecords    int64
+	repeated      []Notice  // see noteRepeated
+	repeatedFiles []overlap // likewise
+	members       []Notice  // about those of JSON Lines, and about absent columns
+	found         findings  // of all units
+	chooses       bool      // see job.Data.ChoosesIdentity
+	weighing      weighing
+	vocabulary    *vocabulary
+	begun         []begun
+	items         *Items
+	uncatalogued  []Notice
+	final         *Split // see TrainOnHeldOut
+	log           *slog.Logger
+	visit         func(*Batch) // see VisitTest
 	// glanced says that only a few units are read after opening, so that none gets a checksum or is kept on disk.
 	glanced bool
 	// counted, unless it is nil, gets the counts of the files that are indexed, and entries their units.

@@ -204,7 +204,7 @@ func (s *Set) duplicateNotices() (all []Notice) {
 		if split == 0 || slices.ContainsFunc(s.repeated, func(n Notice) bool { return n.Split == name }) {
 			continue
 		}
-		if share := s.found.Survey.overlap(split, train, natural); share >= 0.01 {
+		if share := s.found.Survey.overlap(split, natural); share >= 0.01 {
 			all = append(all, Notice{Split: name, Text: fmt.Sprintf(
 				"%s of the records of %s duplicate training records, so its score may look better than the model is: remove the overlap between the splits", percent(share), name)})
 		}
@@ -216,21 +216,51 @@ func (s *Set) duplicateNotices() (all []Notice) {
 	return all
 }
 
-// overlap returns the share of a split's records that the training split has, too, or 0 if chance explains them.
-func (s *survey) overlap(split int, train repeats, natural bool) float64 {
-	var shared, differing float64
+// sharing compares the sampled records of a split with those of an earlier one.
+type sharing struct {
+	// Of the records, shared have an identity of the earlier split, and expected would have one if they were fresh.
+	records, shared, expected float64
+	// Of the shared records, differing have another label there, and chance would if they were unrelated.
+	differing, chance float64
+}
+
+func (s *survey) sharing(split, earlier int) (x sharing) {
 	several, single := s.sorted()
-	records := single[split].count()
+	x.records = single[split].count()
 	for _, seen := range several {
-		if records += seen[split].count(); seen[0].count() > 0 {
-			shared, differing = shared+seen[split].count(), differing+seen[split].disagreeing(seen[0])/seen[0].count()
+		if x.records += seen[split].count(); seen[earlier].count() > 0 {
+			x.shared += seen[split].count()
+			x.differing += seen[split].disagreeing(seen[earlier]) / seen[earlier].count()
 		}
 	}
-	// A fresh record has a twin in the training split about as often as a training record has.
-	expected := records * train.twins / train.sampled
-	chance := shared * s.All[split].disagreeing(s.All[0]) / (s.All[split].count() * train.records)
-	if shared-expected > float64(4*math.Sqrt(expected+1)) && (differing < 0.6*chance || shared > 0.9*records) || !natural && chance >= 5 && differing < chance/10 {
-		return shared / records
+	// A fresh record has a twin in the earlier split about as often as a record of that split has.
+	own := s.repeats(func(seen sightings) outcomes { return seen[earlier] })
+	x.expected = x.records * own.twins / own.sampled
+	x.chance = x.shared * s.All[split].disagreeing(s.All[earlier]) / (s.All[split].count() * own.records)
+	return x
+}
+
+// beyondChance reports whether more records are shared than the earlier split's own duplicates explain.
+func (x sharing) beyondChance() bool {
+	return x.shared-x.expected > float64(4*math.Sqrt(x.expected+1)) && (x.differing < 0.6*x.chance || x.shared > 0.9*x.records)
+}
+
+// overlap returns the share of a split's records that the training split has, too, or 0 if chance explains them.
+func (s *survey) overlap(split int, natural bool) float64 {
+	if x := s.sharing(split, 0); x.beyondChance() || !natural && x.chance >= 5 && x.differing < x.chance/10 {
+		return x.shared / x.records
+	}
+	return 0
+}
+
+// copied returns the share of a split's records that an earlier split has, too, if most of these are clearly copies, and 0 otherwise.
+// Fresh records with the features of old ones have other labels now and then, and copies never do.
+func (s *survey) copied(split, earlier int) float64 {
+	x := s.sharing(split, earlier)
+	excess := x.shared - x.expected
+	sameLabels := x.differing <= x.expected+float64(4*math.Sqrt(x.expected))+x.shared/50
+	if x.beyondChance() && excess >= max(x.records/100, x.expected) && sameLabels {
+		return x.shared / x.records
 	}
 	return 0
 }

@@ -215,6 +215,7 @@ type report struct {
 	Vectors    []job.FoundVectors
 	Fits       []job.Fit
 	Notices    []Notice
+	Overlaps   []overlap
 	// Occurrences are by the names of the fields.
 	Occurrences map[string]occurrences
 	// Samples has the text of each split's recordSample.

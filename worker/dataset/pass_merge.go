@@ -233,7 +233,7 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result, value
 		return Round{}, err
 	}
 	x.Report = report{Digest: s.computeDigest(), BadRecords: s.badRecords, Labelled: s.found.Labelled, Vectors: s.Vectors(), Fits: s.foundFits(),
-		Weighing: s.foundWeights(), Notices: s.Notices(), Occurrences: values.occurrences()}
+		Weighing: s.foundWeights(), Notices: s.Notices(), Overlaps: s.overlaps(), Occurrences: values.occurrences()}
 	for i, name := range schema.SplitNames {
 		x.Report.Samples[i] = s.sampleOf(name).within(learnedMax).text(name)
 	}

@@ -63,6 +63,7 @@ func (s *Set) noteRepeatedIn(earlier, later string, sources map[string][]source.
 	if more > 0 {
 		first.Text += fmt.Sprintf(", and so are %d more", more)
 	}
+	s.repeatedFiles = append(s.repeatedFiles, overlap{Earlier: earlier, Later: later, Text: first.String()})
 	if earlier == schema.SplitNames[0] {
 		first.Text += ": the score will look better than the model is"
 	}
