@@ -215,7 +215,7 @@ func TestASearchGivesItsWidthsToABudgetAndFallsDue(t *testing.T) {
 		"--set", "spec.data.train=["+visits(t, "few.csv", 5, 2000, 1)+"]", "--budget", "10%")
 	r.Result(limit)
 	for _, due := range []bool{false, true} {
-		r = start(t, nil, "run", job, "--from", r.Workdir)
+		r = start(t, nil, "run", job, "--from", r.Workdir, "--fail-on-gate=false") // the same file twice
 		b := budgetOf(t, r)
 		if said := r.Stdout.String(); strings.Contains(said, "a new search is due") != due || len(b.IDs) == 0 || b.Frontier.Points[0].Fields[0].Dimension != 4 {
 			t.Errorf("a search is due: %t, but the result is %s", due, said)

@@ -123,7 +123,7 @@ func TestAWarmStartStaysCalibrated(t *testing.T) {
 	t.Run("when the click rate halves", func(t *testing.T) {
 		t.Parallel()
 		halved := func(int, int) float64 { return -1.2 }
-		dir, _ := trainClicks(t, clicks(t, 2, 6000, halved), "--from", first)
+		dir, _ := trainClicks(t, clicks(t, 2, 6000, halved), "--from", first, "--fail-on-gate=false")
 		got := judge(t, "predict", "--model", dir+"/artifact", "--data", clicks(t, 3, 30000, halved))
 		if t.Logf("mean prediction %.4f, mean label %.4f", got.Prediction, got.Label); got.off() > 0.1 {
 			t.Error("that is more than 10 % off")
@@ -148,7 +148,7 @@ func TestAWarmStartStaysCalibrated(t *testing.T) {
 				return math.NaN()
 			}
 			return 0
-		}), "--from", first)
+		}), "--from", first, "--fail-on-gate=false")
 		got := judge(t, "predict", "--model", dir+"/artifact", "--data", clicks(t, 3, 30000, asUsual))
 		if t.Logf("mean prediction %.4f, mean label %.4f", got.Prediction, got.Label); math.Abs(got.Prediction-got.Label) > 0.04 {
 			t.Error("that is more than 0.04 off")

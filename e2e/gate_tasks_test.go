@@ -67,6 +67,6 @@ func TestNumbersAndClassesAcrossDays(t *testing.T) {
 			"--set", "spec.data.tasks=[{name: amount, type: regression}, {name: size, type: multiclass, classes: [L, X, S, M]}]"),
 			true, `"metric": "accuracy"`, `"metric": "rmse"`, "field serial has drifted", "stock was constant")
 	}
-	expect(train(1, "MSL", 100, "--from", first, "--set", "spec.data.dense=[{name: a}]"), false,
+	expect(train(1, "MSL", 100, "--from", first, "--fail-on-gate=false", "--set", "spec.data.dense=[{name: a}]"), false,
 		"\"models\": {\n      \"split\": \"test\"", "for task amount, the mean label", "for task size, the model's AUC for class")
 }

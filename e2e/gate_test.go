@@ -104,7 +104,7 @@ func TestTheGateJudgesAWarmStart(t *testing.T) {
 		return workdir
 	}
 	one := train(t, 0, 1, impressions(1, 9000, nil))
-	two := train(t, 0, 2, impressions(2, 3000, nil), "--from", one, "--fail-on-gate")
+	two := train(t, 0, 2, impressions(2, 3000, nil), "--from", one)
 	for name, c := range map[string]struct {
 		from, records, set, want string
 	}{
@@ -124,7 +124,7 @@ func TestTheGateJudgesAWarmStart(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			code, args := 65, []string{"--from", c.from, "--fail-on-gate"}
+			code, args := 65, []string{"--from", c.from}
 			if c.want == "" {
 				code = 0
 			}
@@ -139,29 +139,44 @@ func TestTheGateJudgesAWarmStart(t *testing.T) {
 	}
 	t.Run("the last day again", func(t *testing.T) {
 		t.Parallel()
-		train(t, 65, 2, impressions(2, 3000, nil), "--from", two, "--fail-on-gate")
+		train(t, 65, 2, impressions(2, 3000, nil), "--from", two)
 		in := t.TempDir()
 		deliver(t, in, 2, impressions(2, 3000, nil))
 		deliver(t, in, 3, impressions(3, 3000, nil))
-		cli(t, 0, "run", job, "--workdir", filepath.Join(in, "run"), "--page", "off", "--set", "spec.data.root="+in, "--from", two, "--fail-on-gate")
+		cli(t, 0, "run", job, "--workdir", filepath.Join(in, "run"), "--page", "off", "--set", "spec.data.root="+in, "--from", two)
 	})
 	t.Run("a header alone beside a file", func(t *testing.T) {
 		t.Parallel()
 		in := t.TempDir()
 		deliver(t, in, 3, "")
 		deliver(t, in, 4, impressions(4, 3000, nil))
-		cli(t, 65, "run", job, "--workdir", filepath.Join(in, "run"), "--page", "off", "--set", "spec.data.root="+in, "--from", two, "--fail-on-gate")
+		cli(t, 65, "run", job, "--workdir", filepath.Join(in, "run"), "--page", "off", "--set", "spec.data.root="+in, "--from", two)
 		if got := failedChecks(t, filepath.Join(in, "run", "result.json")); !slices.Equal(got, []string{"day3.csv records"}) {
 			t.Errorf("failed: %q", got)
 		}
 	})
 	t.Run("a lasting change", func(t *testing.T) {
 		t.Parallel()
-		three := train(t, 0, 3, impressions(3, 3000, halved), "--from", two) // without the flag the verdict is only reported
+		three := train(t, 65, 3, impressions(3, 3000, halved), "--from", two)
 		if got := failedChecks(t, filepath.Join(three, "result.json")); !slices.Contains(got, "day3.csv label_rate") {
 			t.Errorf("failed: %q", got)
 		}
-		train(t, 0, 4, impressions(4, 3000, halved), "--from", three, "--fail-on-gate")
+		for _, command := range [][]string{{"run", job, "--from", three}, {"predict", "--model", three, "--split", "test"}} {
+			if _, said := cli(t, 64, command...); !strings.Contains(said, "has failed the publishing gate") {
+				t.Errorf("%s says: %s", command[0], said)
+			}
+		}
+		for name, wanted := range map[string]bool{"report.html": true, "candidate/manifest.json": true, "artifact": false} {
+			if _, err := os.Stat(filepath.Join(three, name)); (err == nil) != wanted {
+				t.Errorf("%s is wanted: %t, but: %v", name, wanted, err)
+			}
+		}
+		cli(t, 0, "export", "--checkpoint", three+"/checkpoints", "--out", three+"/artifact")
+		train(t, 0, 4, impressions(4, 3000, halved), "--from", three)
+	})
+	t.Run("more epochs on the first file", func(t *testing.T) {
+		t.Parallel()
+		train(t, 0, 1, impressions(1, 9000, nil), "--from", one)
 	})
 }
 
@@ -239,5 +254,5 @@ func TestTheGateLetsMovieLensPass(t *testing.T) {
 	run := []string{"run", "../deploy/jobs/movielens-small.yaml", "--page", "off", "--set", "spec.data.root=" + dir, "--set", "spec.data.order=time",
 		"--set", "spec.data.valid=null", "--set", "spec.data.test=null", "--set", "spec.data.holdout={valid: 0.1, test: 0.1}"}
 	cli(t, 0, append(run, "--workdir", first, "--set", "spec.data.train=[part-00.csv]")...)
-	cli(t, 0, append(run, "--workdir", first+"-rest", "--set", `spec.data.train=["part-0[1-9].csv", "part-1*.csv"]`, "--from", first, "--fail-on-gate")...)
+	cli(t, 0, append(run, "--workdir", first+"-rest", "--set", `spec.data.train=["part-0[1-9].csv", "part-1*.csv"]`, "--from", first)...)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -131,8 +132,8 @@ func newTestApp(t *testing.T, c *fakeControl) (a *app, out, errs *lockedBuffer) 
 		in: &bytes.Buffer{}, out: out, err: errs,
 		interrupts: newInterrupts(t.Context()),
 		dial:       func([]string, *identity.Source, ...grpc.DialOption) (client.API, error) { return c, nil },
-		exportServers: func(_ context.Context, _ client.API, _ *identity.Source, s *proto.JobStatus, _ string, _ func(float64)) (*export.Manifest, error) {
-			return &export.Manifest{Step: s.GetStep(), Name: s.GetJob(), StateHash: s.GetModelHash()}, nil
+		exportServers: func(_ context.Context, _ client.API, _ *identity.Source, s *proto.JobStatus, dir string, _ func(float64)) (*export.Manifest, error) {
+			return &export.Manifest{Step: s.GetStep(), Name: s.GetJob(), StateHash: s.GetModelHash()}, os.MkdirAll(dir, 0o755)
 		},
 		runsDir: func() (string, error) { return kept, nil },
 		now:     func() time.Time { return jobtest.Start },

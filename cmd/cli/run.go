@@ -44,7 +44,7 @@ type runFlags struct {
 	restore string
 	// dataRoot is where the data of a run that is resumed lie now; empty: where its job says.
 	dataRoot string
-	// failOnGate turns the verdict of the publishing gate into the exit status.
+	// failOnGate is false if the model is to be delivered whatever the publishing gate finds.
 	failOnGate bool
 	// once ends a follower when it has caught up.
 	once bool
@@ -174,9 +174,6 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 				}
 				a.tellRun(&f, "%s: begins with step %d of job %s, %s", j.Metadata.Name, m.Step, m.Job, f.restore)
 			}
-			if err := f.checkGated(j); err != nil {
-				return err
-			}
 			dir, err := train.MakeWorkdir(f.workdir)
 			if err != nil {
 				return err
@@ -206,7 +203,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "continue with the run in --workdir")
 	cmd.Flags().BoolVar(&f.fromCheckpoint, "from-checkpoint", false, "resume from the newest checkpoint instead of the servers' logs")
 	cmd.Flags().StringVar(&f.restore, "restore", "", "checkpoint of a job with the same data and tables to start from, such as the kept supernet of another search; given a folder of checkpoints, the newest is used")
-	cmd.Flags().BoolVar(&f.failOnGate, "fail-on-gate", false, "with --from: exit with status 65 if the new files or the new model fail the publishing gate")
+	cmd.Flags().BoolVar(&f.failOnGate, "fail-on-gate", true, "if the data or the model fail the publishing gate, write no artifact/ and exit with status 65; =false accepts the model")
 	cmd.Flags().BoolVar(&f.once, "once", false, "with --follow: exit when the newest model has all files, with status 65 if some wait for a person")
 	cmd.MarkFlagsMutuallyExclusive("follow", "fail-on-gate")
 	cmd.MarkFlagsMutuallyExclusive("follow", "no-export")
@@ -270,6 +267,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	training := train.Session{Begin: train.Beginning{Resume: f.resume, Restore: restore, Tell: tell}, Progress: p, ProfileDir: f.profile, Verbose: f.verbose}
 	training.Export, training.DataRoot = a.exportServers, f.dataRoot
 	training.Explains = !f.noExport
+	training.Force = !f.failOnGate
 	defer training.Close()
 	if !f.noExport {
 		training.ExportDir = filepath.Join(dir, train.ArtifactDir)
@@ -311,8 +309,13 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 		return a.explainFailure(err, dir)
 	}
 	var results []*report.Result
+	var heldBack []error
 	for _, m := range models { // without a final stage it begins only now, and has the memory of the cluster
 		m.Explain(ctx)
+		if training.HoldsBack(m) {
+			heldBack = append(heldBack, heldBackError(m))
+			m.Result.Artifact = nil
+		}
 		results = append(results, m.Result)
 	}
 	told := train.Outcome(j, results, train.WithCommand(cpu), training.Cluster.Restarts(), times)
@@ -338,10 +341,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	if err := a.printFollowed(f.output, told); err != nil {
 		return err
 	}
-	if v := results[0].Gate; f.failOnGate && !v.Passed {
-		return gateFailure(v.Reasons())
-	}
-	return nil
+	return errors.Join(heldBack...)
 }
 
 // shownPath is relative if it lies below the current directory.

@@ -2,25 +2,24 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/worker/finish"
 )
-
-// checkGated refuses --fail-on-gate for a job that gets no verdict.
-func (f *runFlags) checkGated(j *job.Job) error {
-	switch {
-	case !f.failOnGate:
-	case j.Spec.From == nil:
-		return fault.Input(errors.New("--fail-on-gate needs --from: a model from scratch has nothing to be compared with"))
-	case !j.Gated():
-		return fault.Input(errors.New("--fail-on-gate needs the publishing gate, which is off for generated data and with spec.gate.enabled: false"))
-	}
-	return nil
-}
 
 // gateFailure is the error of a command whose model has failed the publishing gate.
 func gateFailure(reasons []string) error {
 	return codedError{errors.New("the model has failed the publishing gate:\n" + strings.Join(reasons, "\n")), exitGate}
+}
+
+// heldBackError is the gateFailure of a local run. It says where the model is, and how to accept it.
+func heldBackError(m *finish.Model) error {
+	err := gateFailure(m.Result.Gate.Reasons())
+	if m.Result.Artifact == nil {
+		return fmt.Errorf("the model is held back; to accept it, run again with --fail-on-gate=false\n%w", err)
+	}
+	return fmt.Errorf("the model is held back in %s; to accept it, move it to %s\n%w",
+		text.Line(shownPath(m.Artifact)), text.Line(shownPath(m.Destination)), err)
 }

@@ -41,9 +41,6 @@ func (a *app) resumeOrFollow(ctx context.Context, args, sets []string, f *runFla
 	if err != nil {
 		return err
 	}
-	if err := f.checkGated(r.Job); err != nil {
-		return err
-	}
 	if _, err := os.Stat(filepath.Join(dir, train.BaselinesDir)); err == nil {
 		f.compare = true
 	} else if err := train.CheckCompare(r.Job); f.compare && err != nil {

@@ -18,6 +18,9 @@ type Verdict struct {
 	Models *ModelComparison `json:"models,omitempty"`
 }
 
+// Failed reports whether there is a verdict, and it is against the model.
+func (v *Verdict) Failed() bool { return v != nil && !v.Passed }
+
 // GateFailure is a check that failed. File is empty if it is about the model.
 type GateFailure struct {
 	Check  string `json:"check"`

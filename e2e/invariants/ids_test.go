@@ -64,7 +64,7 @@ func TestNewIDsInAWarmStart(t *testing.T) {
 		t.Errorf("one file in time order gives the model %s, without an order %s", hash, got.ModelHash)
 	}
 
-	respelled := withDefaults(t, clicks(t, 2, 500, "", 0), "--from", first.Workdir)
+	respelled := withDefaults(t, clicks(t, 2, 500, "", 0), "--from", first.Workdir, "--fail-on-gate=false")
 	if respelled.Result(process.Limit); !strings.Contains(respelled.Stderr.String(), warning) {
 		t.Errorf("no warning that every user is unknown:\n%s", respelled.Stderr.String())
 	}

@@ -81,5 +81,5 @@ func TestStatisticsCountEveryDayOnce(t *testing.T) {
 	if output := second.Stderr.String(); strings.Contains(output, "warm start: ") || !strings.Contains(output, "training never met: user 2") {
 		t.Errorf("a quarter of the users is new, and the job is the same:\n%s", output)
 	}
-	checkCounts(t, train(2, "--from", filepath.Join(second.Workdir, "artifact")), days...)
+	checkCounts(t, train(2, "--from", filepath.Join(second.Workdir, "artifact"), "--fail-on-gate=false"), days...)
 }

@@ -34,7 +34,7 @@ func TestWarmStartKeepsEveryScore(t *testing.T) {
 		from, change := []string{first, model}[drawn.Pick(j.Number, -1, 2)], j.Change()
 		t.Logf("continues from %s with %q", filepath.Base(from), change.Sets)
 		next := filepath.Join(t.TempDir(), "run")
-		_, output := process.CLI(t, 0, slices.Concat([]string{"run", "--workdir", next, "--page", "off", "--insecure", "--from", from},
+		_, output := process.CLI(t, 0, slices.Concat([]string{"run", "--workdir", next, "--page", "off", "--insecure", "--from", from, "--fail-on-gate=false"},
 			j.Args(slices.Concat(change.Sets, idleDay(t, j))...))...)
 		announced := announcement.FindAllString(output, -1)
 		if change.Named != "" {

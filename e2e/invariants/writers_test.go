@@ -90,7 +90,7 @@ func TestTheNextDayMayComeFromAnotherWriter(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	first, file := trainOn(t, "pyarrow.parquet"), filepath.Join(written, "pyarrow.parquet")
-	same := trainOn(t, "pyarrow.parquet", "--from", trainOn(t, "pyarrow.parquet", "--from", first))
-	other := trainOn(t, "polars.csv", "--from", trainOn(t, "pandas.csv", "--from", first))
+	same := trainOn(t, "pyarrow.parquet", "--fail-on-gate=false", "--from", trainOn(t, "pyarrow.parquet", "--from", first, "--fail-on-gate=false"))
+	other := trainOn(t, "polars.csv", "--fail-on-gate=false", "--from", trainOn(t, "pandas.csv", "--from", first, "--fail-on-gate=false"))
 	sameScores(t, "after two days of CSV", predict(t, filepath.Join(other, "artifact"), file), predict(t, filepath.Join(same, "artifact"), file), 0)
 }

@@ -34,7 +34,7 @@ func TestACartGetsTheItemsOfItsBaskets(t *testing.T) {
 		t.Errorf("the report on carts is %+v: %s", c, said)
 	}
 	writeEvents(t, shop.at("later.csv"), orders(400, 30, 150))
-	shop.train("next", 0, "--from="+shop.at("run"), "--set=spec.data.train="+shop.at("later.csv"))
+	shop.train("next", 0, "--from="+shop.at("run"), "--set=spec.data.train="+shop.at("later.csv"), "--fail-on-gate=false") // the towers only guess on these orders
 	for model, shifts := range map[string][]int{"run": {100}, "next": {100, 150}} {
 		s := serve(t, "--model", shop.at(model))
 		for _, user := range []any{nil, "u1", "stranger"} {

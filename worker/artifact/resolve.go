@@ -18,6 +18,7 @@ import (
 // Names in a working directory.
 const (
 	ModelDir       = "artifact"    // the trained model, or that of a tuning's best trial
+	CandidateDir   = "candidate"   // the trained model, for as long as it has not passed the publishing gate
 	EnsembleDir    = "ensemble"    // a tuning's ensemble
 	StoreDir       = "models"      // a follower's model store, unless it was given another
 	CheckpointsDir = "checkpoints" // also in a model store, unless the job names another folder
@@ -85,8 +86,18 @@ func resolveDirect(ctx context.Context, location string) (r Resolved, err error)
 	return r, err
 }
 
+// errHeldBack is why a run that is done has no model to score with or to continue from.
+var errHeldBack = errors.New("the model of the run there has failed the publishing gate")
+
 // notExported says why the working directory of a run does not stand for an artifact.
 func notExported(ctx context.Context, dir string) error {
+	var result struct {
+		Gate *struct{ Passed bool }
+	}
+	if json.Unmarshal(readMarker(ctx, dir, ResultFile), &result) == nil && result.Gate != nil && !result.Gate.Passed {
+		return fmt.Errorf("%s: %w, as its report explains: name an earlier run; to accept the model, move %s to %s there, or write that with fathom export --checkpoint",
+			dir, errHeldBack, CandidateDir, ModelDir)
+	}
 	if j, err := job.FromJSON(readMarker(ctx, dir, JobFile)); err == nil && len(j.Spec.Train.Seeds) > 0 {
 		var models []string
 		for _, one := range j.PerSeed() {
@@ -152,7 +163,7 @@ func ResolveWarmStart(ctx context.Context, location string) (w WarmStart, err er
 		trained.Hash, missing = hashAt(ctx, w.Artifact)
 	}
 	if missing != nil { // the result of a run names its model too, as after run --no-export
-		if w.Artifact = ""; r.Pointer != nil || json.Unmarshal(readMarker(ctx, r.Home, ResultFile), &trained) != nil {
+		if w.Artifact = ""; r.Pointer != nil || errors.Is(missing, errHeldBack) || json.Unmarshal(readMarker(ctx, r.Home, ResultFile), &trained) != nil {
 			return w, missing
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -14,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/budget"
 	"github.com/fathom-train/fathom/worker/analysis/explain"
@@ -26,6 +29,8 @@ import (
 type Model struct {
 	Result *report.Result
 	gate.Candidate
+	// Destination is the directory in which a local run delivers the model, if it passes the publishing gate.
+	Destination string
 	// Early is the explanation that was begun during the final stage, or nil.
 	Early *EarlyExplanation
 	// snapshot keeps files that have arrived since the job began out of all steps.
@@ -77,12 +82,42 @@ func (m *Model) Export(ctx context.Context, dir string, o budget.Options, full f
 	return written, m.Result.AddArtifact(dir, written)
 }
 
-// Judge adds the verdict of the publishing gate. A warm start that cannot be checked has not passed.
-func (m *Model) Judge(ctx context.Context) (err error) {
-	if m.Result.Gate, err = gate.Judge(m.snapshot.Pin(ctx), m.Candidate); err != nil && m.Job.Spec.From != nil {
-		m.Result.Gate = &report.Verdict{Failures: []report.GateFailure{{Check: gate.Unreadable, Reason: err.Error()}}}
+// Move renames the directory of the exported model.
+func (m *Model) Move(dir string) error {
+	if dir == m.Artifact {
+		return nil
 	}
-	return err
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return err
+	}
+	if err := os.Rename(m.Artifact, dir); err != nil {
+		return err
+	}
+	m.Artifact = dir
+	m.Result.Artifact.Dir = dir
+	return nil
+}
+
+// Judge adds the verdict of the publishing gate. After an error, another attempt may succeed.
+func (m *Model) Judge(ctx context.Context) error {
+	v, err := gate.Judge(m.snapshot.Pin(ctx), m.Candidate)
+	return m.SetVerdict(ctx, v, err, m.Job.Spec.From != nil)
+}
+
+// SetVerdict adds the outcome of the publishing gate to the result. If the gate itself has failed, a model that replaces
+// another one has not passed. An outage or an interruption decides nothing, and is returned.
+func (m *Model) SetVerdict(ctx context.Context, v *report.Verdict, failure error, replaces bool) error {
+	switch {
+	case failure == nil:
+		m.Result.Gate = v
+	case ctx.Err() != nil || bucket.Passing(failure, false):
+		return failure
+	case replaces:
+		m.Result.Gate = &report.Verdict{Failures: []report.GateFailure{{Check: gate.Unreadable, Reason: "the model cannot be checked: " + failure.Error()}}}
+	default:
+		m.Result.Warnings = append(m.Result.Warnings, text.Line(failure.Error()))
+	}
+	return nil
 }
 
 // Explainable reports whether Explain has anything to measure.

@@ -33,7 +33,8 @@ def test_the_command_line_gives_the_same_models_and_scores(model, clicks, tmp_pa
     assert model.predict(clicks).tolist() == model.predict(csv).to_pylist() == scores.iloc[:, 0].tolist()
 
     again = cli("run", job, *SETS, "--set=spec.data.holdout={valid: 0.1}", "--from", run, "--workdir", tmp_path / "2", "-o", "json")
-    assert model.update(clicks).hash == model.update(csv).hash == json.loads(again)["model_hash"] != model.hash
+    of_table, of_file = (model.update(data, fail_on_gate=False).hash for data in (clicks, csv))  # the same records again
+    assert of_table == of_file == json.loads(again)["model_hash"] != model.hash
 
 
 @pytest.mark.parametrize(
@@ -234,7 +235,7 @@ def test_weights_and_groups_are_no_features(clicks):
     table = clicks.assign(w=1 + clicks.clicked + np.arange(5000) % 7 / 3)
     model = fathom.train(table, "clicked", weight="w", group="user_id", epochs=1, seed=7, settings=QUICK)
     assert (model.spec["train"]["epochs"], model.spec["train"]["seed"]) == (1, 7)
-    updated = model.update(table)
+    updated = model.update(table, fail_on_gate=False)  # the same records again
     assert model.spec["data"]["holdout"]["group"] == updated.spec["data"]["holdout"]["group"] == "user_id"
     for each in (model, updated, fathom.train(table, "clicked", settings=QUICK | {"data": {"weight": "w", "group": "user_id"}})):
         assert (each.spec["data"]["weight"], each.spec["data"]["group"], set(inputs(each.spec))) == ("w", "user_id", {"page", "price"})

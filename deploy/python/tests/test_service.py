@@ -33,7 +33,7 @@ def test_a_model_does_not_change_with_its_folder(model, clicks, tmp_path):
         assert same.predict(clicks).equals(scores)
     assert used._repr_html_() == report
     with pytest.warns(fathom.FathomWarning, match="without its optimizer state"):
-        assert used.update(clicks[:900]).spec["from"]["state_hash"] == used.hash
+        assert used.update(clicks[:900], fail_on_gate=False).spec["from"]["state_hash"] == used.hash
     with pytest.raises(fathom.InputError, match="deleted or replaced"):
         used.shrink("10%")
 

@@ -15,8 +15,12 @@ def test_a_run_of_the_shell_is_updated_as_in_the_shell(clicks: pd.DataFrame, tmp
     want = json.loads(cli("run", today, "--from", tmp_path / "run", "--workdir", tmp_path / "next", "-o", "json"))["model_hash"]
     updated = fathom.load(tmp_path / "run").update(today)
     assert updated.hash == want
-    with pytest.warns(fathom.FathomWarning, match="(?s)failed the publishing gate.*label rate"):
-        assert not updated.update(clicks.assign(clicked=0)).result["gate"]["passed"]
+    with pytest.raises(fathom.FathomError, match="(?s)failed the publishing gate.*label rate") as raised:
+        updated.update(clicks.assign(clicked=0), workdir=tmp_path / "held")
+    assert raised.value.code == 65 and (tmp_path / "held/run/report.html").exists()
+    with pytest.raises(fathom.FathomError):
+        fathom.load(tmp_path / "held")
+    assert not updated.update(clicks.assign(clicked=0), fail_on_gate=False).result["gate"]["passed"]
 
 
 def test_catch_up_returns_the_newest_model_or_says_what_is_stuck(clicks: pd.DataFrame, tmp_path: Path) -> None:

@@ -160,9 +160,9 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		if len(e.log.files) > 0 {
 			m.Name, m.Records = e.log.name(), m.Records*ranges
 		}
-		// A job may train on the last days again. Those have been checked, but something must be new.
+		// A job may train on the last days again. Those have been checked, but an update needs something new.
 		if slices.ContainsFunc(e.learned, func(f report.FileStats) bool { return f.Name == m.Name && sameRecords(f, m.FileStats) }) {
-			if repeated++; repeated == len(periods) {
+			if repeated++; repeated == len(periods) && !e.prolongs() {
 				e.fail(report.GateFailure{Check: job.CheckDuplicates, File: m.Name}, "the model was trained on it before, and the job has no new file")
 				e.findings = append(e.findings, Finding{Name: m.Name, Files: p.files})
 			}
@@ -205,6 +205,11 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		}
 	}
 	return nil
+}
+
+// prolongs reports whether the job continues a training from scratch, for which more epochs on the same files are a usual wish.
+func (e *examination) prolongs() bool {
+	return !e.Followed && e.current != nil && e.current.Job.Spec.From == nil
 }
 
 // check is step for a period of the training files.

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 
 	protobuf "google.golang.org/protobuf/proto"
 
@@ -20,10 +19,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
-	"github.com/fathom-train/fathom/proto/text"
-	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/analysis/budget"
 	"github.com/fathom-train/fathom/worker/finish"
 )
 
@@ -36,6 +32,8 @@ type Session struct {
 	// ExportDir is where the trained model goes; empty: nowhere. Export reads it from the servers.
 	ExportDir string
 	Export    func(ctx context.Context, c client.API, self *identity.Source, s *proto.JobStatus, dir string, told func(share float64)) (*export.Manifest, error)
+	// Force puts a model there even if it has failed the publishing gate.
+	Force bool
 	// DataRoot is where the data are now; empty: where the job says.
 	DataRoot string
 	// ProfileDir is where the processes write their profiles; empty: nowhere.
@@ -70,11 +68,11 @@ func (s *Session) Seeds(ctx context.Context, j *job.Job) (models []*finish.Model
 		if err != nil {
 			return nil, nil, err
 		}
-		to := s.ExportDir
-		if to != "" && len(j.Spec.Train.Seeds) > 0 {
-			to = filepath.Join(to, one.Metadata.Name)
+		folder := ""
+		if len(j.Spec.Train.Seeds) > 0 {
+			folder = one.Metadata.Name
 		}
-		m, err := s.finish(ctx, last, to)
+		m, err := s.finish(ctx, last, folder)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -86,31 +84,6 @@ func (s *Session) Seeds(ctx context.Context, j *job.Job) (models []*finish.Model
 		times = profile.New(ctx, s.ProfileDir, s.Cluster.Metrics(), trainSeconds)
 	}
 	return models, times, nil
-}
-
-// finish exports the model of a job that is done, unless to is empty, and has the publishing gate judge it.
-func (s *Session) finish(ctx context.Context, last *proto.JobStatus, to string) (*finish.Model, error) {
-	m, err := finish.New(last, s.DataRoot)
-	if err != nil {
-		return nil, err
-	}
-	if to != "" {
-		if b := m.Job.Spec.Budget; b.Serves() && m.Result.Frontier == nil && s.Begin.Tell != nil {
-			s.Begin.Tell("%s: fits the model into its budget of %s", last.GetJob(), b.Serving)
-		}
-		err := s.persist(ctx, m.Job, func() error {
-			_, err := m.Export(ctx, to, budget.Options{Keep: true}, func() (*export.Manifest, error) { return s.export(ctx, last, to) })
-			return err
-		})
-		if err != nil {
-			return nil, fmt.Errorf("export the trained model: %w\nthe servers' data are kept: fathom run --resume --workdir %s tries again", err, filepath.Dir(s.ExportDir))
-		}
-	}
-	err = s.persist(ctx, m.Job, func() error { return m.Judge(ctx) })
-	if err != nil && !bucket.Passing(err, false) { // the model is trained, so the run goes on
-		m.Result.Warnings, err = append(m.Result.Warnings, text.Line(err.Error())), nil
-	}
-	return m, cmp.Or(context.Cause(ctx), err)
 }
 
 // export writes the trained model and shows how far that is, as a detail of the job that is done.

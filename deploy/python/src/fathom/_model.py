@@ -312,7 +312,7 @@ class Model:
         """Continue training on new data, like `fathom run --from`, and return the new model.
 
         It takes the arguments of `fathom.train`. Without `valid`, a tenth of the data is held out if the model had a validation split.
-        If the data or the new model fail the publishing gate, it warns. With fail_on_gate=True, it raises a FathomError instead.
+        If the data or the new model fail the publishing gate, it raises a FathomError. fail_on_gate=False accepts the model.
         """
         recipe = self._known_recipe()
         if self._of_shell and self._run.intact():

@@ -3,7 +3,7 @@
 import shutil
 from typing import Any
 
-from ._command import InputError, StrPath, flags, run, warn
+from ._command import FathomError, InputError, StrPath, flags, run, warn
 from ._data import Data
 from ._folders import Folder
 from ._job import RECIPE_FILE, Label, Recipe, new_folder, prepare, read_json
@@ -11,6 +11,7 @@ from ._progress import Progress
 
 RUN = "run"  # the working directory of the binary, inside ours
 RESULT, REPORT = "result.json", "report.html"
+EXIT_GATE = 65
 
 
 def begin(command: str, workdir: StrPath | None, progress: bool, data: Data, label: Label, /, **options: Any) -> Folder:
@@ -43,12 +44,12 @@ def execute(folder: Folder, recipe: Recipe, progress: bool, **options: Any) -> F
         raise
     except BaseException as error:
         folder.keep()
-        error.add_note(f"To continue, call fathom.resume({str(folder.path)!r}). Otherwise delete that directory.")
+        if isinstance(error, FathomError) and error.code == EXIT_GATE:
+            error.add_note(f"The report is {directory / REPORT}. With fail_on_gate=False, the call returns such a model.")
+        else:
+            error.add_note(f"To continue, call fathom.resume({str(folder.path)!r}). Otherwise delete that directory.")
         raise
     result = read_json(directory / RESULT)
     for text in result.get("warnings", []):
         warn(text)
-    if failures := result.get("gate", {}).get("failures"):
-        reasons = [": ".join(filter(None, (failure.get("file"), failure["reason"]))) for failure in failures]
-        warn("\n".join(["the model has failed the publishing gate, so check the data before you use it:", *reasons]))
     return folder
