@@ -174,6 +174,14 @@ func TestTheGateJudgesAWarmStart(t *testing.T) {
 		cli(t, 0, "export", "--checkpoint", three+"/checkpoints", "--out", three+"/artifact")
 		train(t, 0, 4, impressions(4, 3000, halved), "--from", three)
 	})
+	t.Run("a first model that has diverged", func(t *testing.T) {
+		t.Parallel()
+		diverged := train(t, 65, 1, impressions(1, 3000, nil), "--set", "spec.train.optimizer={name: sgd, learning_rate: 3000}")
+		if got := failedChecks(t, filepath.Join(diverged, "result.json")); !slices.Equal(got, []string{"model_log_loss"}) {
+			t.Errorf("failed: %q", got)
+		}
+		cli(t, 64, "predict", "--model", diverged, "--split", "test")
+	})
 	t.Run("more epochs on the first file", func(t *testing.T) {
 		t.Parallel()
 		train(t, 0, 1, impressions(1, 9000, nil), "--from", one)

@@ -74,16 +74,24 @@ func (a *app) tellWhose(s *proto.JobStatus) {
 	}
 }
 
-// printDone is printFollowed for the last status of a job on a cluster.
+// printDone is printFollowed for the last status of a job on a cluster. It fails for a model that no store judges, and that is
+// worse than a constant.
 func (a *app) printDone(o output, s *proto.JobStatus) error {
 	m, err := finish.New(s, "")
 	if err != nil {
 		return err
 	}
+	unjudged := s.GetPublication().GetModels() == "" // a store has the whole gate run
+	if unjudged {
+		m.Result.Gate = m.ByOwnScores()
+	}
 	if m.Job.Spec.Budget.Serves() && m.Result.Budget == nil && o == outputText {
 		defer fmt.Fprintln(a.err, "\nThese are the figures of the full model. fathom export fits it into its budget, and compares the two.")
 	}
-	return a.printFollowed(o, m.Result)
+	if err := a.printFollowed(o, m.Result); err != nil || !unjudged || !m.Result.Gate.Failed() {
+		return err
+	}
+	return gateFailure(m.Result.Gate.Reasons())
 }
 
 // printFollowed writes the result of a job whose progress has been shown, which had the notices about the data.

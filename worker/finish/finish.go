@@ -55,6 +55,7 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 	}
 	if err == nil {
 		c.Recommender = r.Recommender
+		c.WorseThanConstant = r.WorseThanConstant(j, s.GetSplits())
 	}
 	return &Model{Result: r, Candidate: c, snapshot: s.GetSnapshot()}, err
 }
@@ -115,6 +116,7 @@ func (m *Model) SetVerdict(ctx context.Context, v *report.Verdict, failure error
 	case replaces:
 		m.Result.Gate = &report.Verdict{Failures: []report.GateFailure{{Check: gate.Unreadable, Reason: "the model cannot be checked: " + failure.Error()}}}
 	default:
+		m.Result.Gate = m.ByOwnScores()
 		m.Result.Warnings = append(m.Result.Warnings, text.Line(failure.Error()))
 	}
 	return nil

@@ -199,7 +199,7 @@ var layers = map[string][]string{
 	"cmd/internal/reporting/runs":        {"coordinator/report", "ps/newfile"},
 	"cmd/internal/reporting/tensorboard": {"coordinator/report/jobtest", "proto/text/show", "proto"},
 	"cmd/internal/reporting/live":        {"proto/identity", "cmd/internal/platform/process", "coordinator/report/jobtest", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/reporting/runs", "proto/text/show", "coordinator/client", "proto"},
-	"coordinator/report": {"coordinator/internal/monitor", "coordinator/frontier", "ps/bucket", "ps/checkpoint", "coordinator/report/jobtest", "worker/artifact", "proto/text/show", "proto/version", "compute/eval", "compute/model", "coordinator/job", "coordinator/search",
+	"coordinator/report": {"coordinator/internal/monitor", "coordinator/frontier", "ps/bucket", "ps/checkpoint", "coordinator/report/jobtest", "worker/artifact", "proto/text/show", "proto/version", "compute/eval", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search",
 		"proto", "proto/text", "ps/export", "ps/newfile", "shard", "worker/dataset"},
 	"cmd/internal/reporting/progress": {"coordinator/report", "proto/text/show", "proto", "worker/dataset"},
 	// matrix is the algebra of looking into models, diagnose what is found there.

@@ -35,6 +35,8 @@ type Candidate struct {
 	Measured string
 	// MeasuredAUC is what that model has reached on held-out records; 0: unknown.
 	MeasuredAUC float64
+	// WorseThanConstant are the failures that the job's own held-out scores show.
+	WorseThanConstant []report.GateFailure
 	// Recommender is the report of an event log, or nil.
 	Recommender *report.Recommender
 	// Open, if set, is asked first for the model at a location: this one's, or the one that it continues from. It may
@@ -43,8 +45,8 @@ type Candidate struct {
 	// Elsewhere says that this process may lack files that the one which publishes has. What it cannot read is then
 	// an error, and no verdict.
 	Elsewhere bool
-	// Followed says that the job is a follower's. Any other model from scratch has nothing to be compared with and gets no
-	// verdict: its last files are only measured, as the reference for the next job.
+	// Followed says that the job is a follower's. Any other model from scratch gets a verdict only if its own scores fail it.
+	// Its last files are only measured, as the reference for the next job.
 	Followed bool
 	// Replaces is the current model of its store, whichever job has published that. A model from scratch then gets a verdict too.
 	Replaces string
@@ -55,7 +57,7 @@ type Candidate struct {
 func Judge(ctx context.Context, c Candidate) (*report.Verdict, error) {
 	measureOnly := !c.Followed && c.Job.Spec.From == nil
 	if !c.Job.Gated() || measureOnly && cmp.Or(c.Artifact, c.Checkpoint) == "" {
-		return nil, nil
+		return c.ByOwnScores(), nil
 	}
 	r, err := load(ctx, c.Checkpoint) // a verdict stands, even if the files have changed since
 	if err == nil && r == nil {
@@ -65,6 +67,14 @@ func Judge(ctx context.Context, c Candidate) (*report.Verdict, error) {
 		return nil, err
 	}
 	return r.Verdict, r.store(ctx, c.Checkpoint, c.Artifact)
+}
+
+// ByOwnScores returns the verdict on a model that is worse than a constant, and nil for any other. It reads neither the data nor the model.
+func (c Candidate) ByOwnScores() *report.Verdict {
+	if len(c.WorseThanConstant) == 0 || !c.Job.Gated() || c.Job.Spec.Gate.Filled().Skips(job.CheckModelLogLoss) {
+		return nil
+	}
+	return &report.Verdict{Failures: c.WorseThanConstant}
 }
 
 // examination is the state of one verdict in the making.
@@ -161,6 +171,11 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	if e.log.few() {
 		e.note("the update has fewer than %d new positive interactions, so its events are not compared with those of other files", leastRecords)
 	}
+	// An update that is no worse than the current model is the better choice, even on a day on which both lose to a constant.
+	scores := c.ByOwnScores()
+	if scores != nil && (c.Job.Spec.From == nil || e.verdict.Models == nil) {
+		e.verdict.Failures = append(e.verdict.Failures, scores.Failures...)
+	}
 	e.verdict.Passed = len(e.verdict.Failures) == 0
 	all := slices.Concat(before.Files, e.verdict.Files)
 	r := &record{Format: recordFormat, Verdict: e.verdict, Files: all[max(0, len(all)-window):], AUC: e.history.modelAUC, HeldOut: e.history.heldOut}
@@ -174,7 +189,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	if r.Columns, err = c.knownColumns(ctx, before); err != nil {
 		return nil, fmt.Errorf("publishing gate: %w", err)
 	}
-	if measureOnly && !c.retrains() && !slices.ContainsFunc(e.verdict.Failures, func(f report.GateFailure) bool { return f.Check == job.CheckLists }) {
+	if measureOnly && scores == nil && !c.retrains() && !slices.ContainsFunc(e.verdict.Failures, func(f report.GateFailure) bool { return f.Check == job.CheckLists }) {
 		r.Verdict = nil
 	}
 	return r, nil
