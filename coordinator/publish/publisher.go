@@ -16,7 +16,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/artifact"
@@ -51,21 +50,8 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 			return next.record(ctx)
 		}
 	}
-	if m.Job.Gated() {
-		result.Gate, err = p.judge(ctx, &proto.Errand{Checkpoint: from, Models: models, Job: s, Once: true})
-	}
-	switch {
-	case err != nil && (p.force || m.Job.Spec.From == nil && !bucket.Passing(err, false)):
-		slog.Warn("the model is published without the gate's statistics", "error", err)
-	case err != nil:
+	if err := p.admit(ctx, m, next, &proto.Errand{Checkpoint: from, Models: models, Job: s, Once: true}); err != nil {
 		return "", err
-	case result.Gate != nil && !result.Gate.Passed && !p.force:
-		return "", coordinator.HeldBack(result.Gate.Reasons())
-	}
-	if why := unjudged(m.Job, result.Gate, err); why != "" {
-		if current, err := next.current(ctx); err == nil && current != "" {
-			result.Warnings = append(result.Warnings, report.Unjudged+", because "+why)
-		}
 	}
 	name, err := claim(ctx, models, result, next.spent)
 	if err != nil {
@@ -101,6 +87,29 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 	return next.record(ctx)
 }
 
+// admit has the publishing gate judge a model, and returns a coordinator.HeldBack if the model must stay out of its store.
+func (p *Publisher) admit(ctx context.Context, m *finish.Model, next *successor, e *proto.Errand) error {
+	var v *report.Verdict
+	var failure error
+	if m.Job.Gated() {
+		v, failure = p.judge(ctx, e)
+	}
+	current, err := next.current(ctx)
+	if err != nil && !p.force {
+		return err
+	}
+	if err := m.SetVerdict(ctx, v, failure, current != "" || m.Job.Spec.From != nil); err != nil && !p.force {
+		return err
+	}
+	if m.Result.Gate.Failed() && !p.force {
+		return coordinator.HeldBack(m.Result.Gate.Reasons())
+	}
+	if why := unjudged(m.Job, v, failure); why != "" && current != "" {
+		m.Result.Warnings = append(m.Result.Warnings, report.Unjudged+", because "+why)
+	}
+	return nil
+}
+
 // unjudged returns why the gate has not compared a job's model with the current one, given its verdict and its error. It is empty if it has.
 func unjudged(j *job.Job, v *report.Verdict, failure error) string {
 	switch {
@@ -109,15 +118,13 @@ func unjudged(j *job.Job, v *report.Verdict, failure error) string {
 	case !j.Gated():
 		return "spec.gate.enabled is false"
 	case failure != nil:
-		return "it has failed: " + failure.Error()
+		return "it has failed, and --force-publish overrules it: " + failure.Error()
 	case j.Spec.From != nil: // it is compared with the model that it continues
 		return ""
 	case j.Spec.Data.Events != nil:
 		return "it checks only the lists of a recommender that is trained from scratch"
 	case v == nil:
-		return "the store had no model yet when the gate ran"
-	case v.Models == nil:
-		return "it has no held-out AUC of both: " + strings.Join(v.Notes, "; ")
+		return "the store had no intact model when the gate ran"
 	}
 	return ""
 }

@@ -184,3 +184,13 @@ func (v *Verdict) Lines() []string {
 	}
 	return lines
 }
+
+// HeldOutAUC is what the model has reached on the test split, or else on the validation split, before it trained on them; 0: unknown.
+func (r *Result) HeldOutAUC() float64 {
+	for _, split := range []string{"test", "valid"} {
+		if q, ok := r.Measured()[split]; ok && q.AUC.Defined() {
+			return float64(q.AUC)
+		}
+	}
+	return 0
+}

@@ -119,6 +119,7 @@ func TestAJobThatIsTrainedAgainPassesTheGate(t *testing.T) {
 	usual := func(_, item int) int { return item % 2 }
 	monday, tuesday := write("monday", usual), write("tuesday", usual)
 	inverted := write("inverted", func(_, item int) int { return 1 - item%2 })
+	scrambled := write("scrambled", func(n, _ int) int { return n / 20 % 2 })
 	rare := write("rare", func(_, item int) int { return item / 19 })
 	onVolume(t, *first, func(string) []string { return []string{monday} }, func(ctx context.Context, v *volume) {
 		plain := v.change
@@ -133,6 +134,24 @@ func TestAJobThatIsTrainedAgainPassesTheGate(t *testing.T) {
 			}
 		}
 		judged := v.change
+		for name, c := range map[string]struct {
+			file, want string
+			change     func(*job.Spec)
+		}{
+			"scrambled": {scrambled, "no better than guessing", func(s *job.Spec) { s.Data.Holdout = nil }},
+			"unrelated": {monday, "it predicts other labels", func(s *job.Spec) {
+				s.Data.Rules = job.RulesDefault
+				s.Data.Tasks = []job.Task{{Name: "label", Type: "regression"}}
+			}},
+		} {
+			v.change = func(j *job.Job) {
+				judged(j)
+				c.change(&j.Spec)
+			}
+			if got := v.apply(ctx, appliedJob{name: name, file: c.file}); !strings.Contains(got, c.want) {
+				v.wrong.Errorf("%s: %s; want %s", name, got, c.want)
+			}
+		}
 		v.change = func(j *job.Job) {
 			judged(j)
 			j.Spec.Gate = &job.Gate{Enabled: new(false)}

@@ -46,11 +46,10 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 	j.Spec.Data.Root = cmp.Or(dataRoot, j.Spec.Data.Root)
 	r, err := report.New(s)
 	c := gate.Candidate{Job: j, Parts: report.PartsOf(s), Checkpoint: artifact.FinalCheckpoint(s), Measured: s.GetFinalStage().GetMeasured()}
-	if err == nil && r.FinalStage != nil && r.Recommender == nil {
-		for _, split := range []string{"valid", "test"} {
-			if q, ok := r.Measured()[split]; ok && q.AUC.Defined() {
-				c.MeasuredAUC = float64(q.AUC)
-			}
+	if err == nil && r.Recommender == nil {
+		c.HeldOutAUC = r.HeldOutAUC()
+		if r.FinalStage != nil {
+			c.MeasuredAUC = c.HeldOutAUC
 		}
 	}
 	if err == nil {

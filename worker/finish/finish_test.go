@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -100,6 +101,19 @@ func TestAnEarlyExplanationCountsOnlyIfItHasSucceeded(t *testing.T) {
 	m.Explain(t.Context())
 	if w := m.Result.Warnings; len(w) != 2 || w[1] != "early" || m.Result.Importance != m.Early.found.Importance {
 		t.Errorf("the result has %q and %+v", w, m.Result.Importance)
+	}
+}
+
+func TestAGateThatFailsLetsOnlyAFirstModelPass(t *testing.T) {
+	for _, replaces := range []bool{false, true} {
+		m := done(t)
+		if err := m.SetVerdict(t.Context(), nil, errors.New("no scratch space"), replaces); err != nil || m.Result.Gate.Failed() != replaces {
+			t.Errorf("it replaces a model: %t, and the verdict is %+v: %v", replaces, m.Result.Gate, err)
+		}
+	}
+	m := done(t)
+	if err := m.SetVerdict(t.Context(), nil, syscall.EIO, true); err == nil || m.Result.Gate != nil {
+		t.Errorf("an outage gives the verdict %+v", m.Result.Gate)
 	}
 }
 

@@ -33,7 +33,8 @@ type Candidate struct {
 	Artifact, Checkpoint string
 	// Measured is the checkpoint of the model before its final stage, or empty if it has had none.
 	Measured string
-	// MeasuredAUC is what that model has reached on held-out records; 0: unknown.
+	// MeasuredAUC is what that model has reached on held-out records; 0: unknown. HeldOutAUC is the same with or without a final stage.
+	HeldOutAUC  float64
 	MeasuredAUC float64
 	// WorseThanConstant are the failures that the job's own held-out scores show.
 	WorseThanConstant []report.GateFailure
@@ -59,8 +60,8 @@ func Judge(ctx context.Context, c Candidate) (*report.Verdict, error) {
 	if !c.Job.Gated() || measureOnly && cmp.Or(c.Artifact, c.Checkpoint) == "" {
 		return c.ByOwnScores(), nil
 	}
-	r, err := load(ctx, c.Checkpoint) // a verdict stands, even if the files have changed since
-	if err == nil && r == nil {
+	r, err := load(ctx, c.Checkpoint)                                 // a verdict stands, even if the files have changed since
+	if err == nil && (r == nil || r.Verdict == nil && c.retrains()) { // the store may have got its first model meanwhile
 		r, err = c.examine(ctx, measureOnly)
 	}
 	if err != nil {
@@ -98,6 +99,8 @@ type examination struct {
 	shift    job.LabelShift
 	// fit is the AUC of a model from scratch on its first training file.
 	fit float64
+	// taskFit is the same for the metrics of each task.
+	taskFit byTask
 	// With an event log, the Job has the records of its newest events instead, which count as one file.
 	log eventLog
 }
@@ -180,6 +183,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	all := slices.Concat(before.Files, e.verdict.Files)
 	r := &record{Format: recordFormat, Verdict: e.verdict, Files: all[max(0, len(all)-window):], AUC: e.history.modelAUC, HeldOut: e.history.heldOut}
 	r.Matured, r.Shift = e.matured, e.shift
+	r.Fit = e.taskFit
 	if r.Shift.Time > 0 { // the change may go on, or be over
 		r.Shift.After = r.reference(e.Job.Spec.Data.LabelDelay.Waits()).meanLabel(r.Shift.Time)
 	}

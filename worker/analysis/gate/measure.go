@@ -90,6 +90,19 @@ func (m *measured) setScores(s *scored) {
 	}
 }
 
+// taskMetrics returns how well the scored model ranks the labels of each task.
+func (m *measured) taskMetrics() byTask {
+	all := byTask{}
+	for _, t := range m.Tasks {
+		if len(t.Metrics) > 0 {
+			all[t.Task] = t.Metrics
+		} else if t.AUC != nil {
+			all[t.Task] = map[string]float64{metricAUC: *t.AUC}
+		}
+	}
+	return all
+}
+
 func (m *measured) forgetAUC() {
 	m.AUC, m.Tasks = nil, slices.Clone(m.Tasks)
 	m.Scores = nil

@@ -168,6 +168,9 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 			}
 			continue
 		}
+		if e.current == nil && i == begin {
+			e.taskFit = m.taskMetrics()
+		}
 		m.First = e.current == nil && i == 0 || e.log.irregular()
 		switch {
 		case progressive && e.Parts[part].Quality != nil && sound:

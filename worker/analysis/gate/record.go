@@ -33,6 +33,8 @@ type record struct {
 	AUC float64 `json:"auc,omitempty"`
 	// HeldOut is the same for the metrics of each task.
 	HeldOut byTask `json:"held_out,omitempty"`
+	// Fit has the same metrics of a model from scratch on its first training file, for lack of held-out records.
+	Fit byTask `json:"fit,omitempty"`
 	// Columns are those that the files of the model and its ancestors have had, whether the job reads them or not.
 	Columns []string `json:"columns,omitempty"`
 	// Shift is the last lasting change of the label that the model or an ancestor has accepted.

@@ -23,24 +23,97 @@ func (e *examination) compareRetrained(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	before = cmp.Or(before, &record{})
+	reported, err := reportedAUC(ctx, e.Replaces)
+	if err != nil {
+		return err
+	}
 	return e.withModel(ctx, e.Replaces, func(current *model) error {
-		e.setCurrent(current)
-		if len(e.shared) > 0 { // else its labels mean something else
-			e.compareFiles(history{files: cmp.Or(before, &record{}).Files})
-		}
-		split := heldOutSplit(e.Job.Spec.Data)
-		if split == "" || len(e.shared) == 0 {
-			e.note("the new model is not compared with the current one, because the job holds out no records or has other tasks")
+		if e.setCurrent(current); len(e.shared) == 0 {
+			e.failIncomparable("it predicts other labels")
 			return nil
 		}
-		return e.withUnseeing(ctx, split, func(trained *model) error { return e.compareWithReported(ctx, trained, split) })
+		e.compareFiles(history{files: before.Files})
+		if split := heldOutSplit(e.Job.Spec.Data); split != "" && reported > 0 {
+			err := e.withUnseeing(ctx, split, func(trained *model) error { return e.compareWithReported(ctx, trained, split, reported) })
+			// The mean AUC of several tasks hides a broken one, and a regression has none.
+			if err != nil || e.verdict.Models != nil && len(e.Job.Spec.Data.Tasks) == 0 {
+				return err
+			}
+		}
+		return e.compareOnTraining(ctx, before, reported)
 	})
+}
+
+func (e *examination) failIncomparable(why string) {
+	e.fail(report.GateFailure{Check: Unreadable}, "the new model cannot be compared with the current one of its store, because %s: give unrelated jobs a store each", why)
+}
+
+// compareOnTraining needs no held-out records. The current model judges the new periods, as it does for an update. The new model has
+// trained on them, so it must not be far behind the current one there.
+func (e *examination) compareOnTraining(ctx context.Context, before *record, reported float64) error {
+	d := e.Job.Spec.Data
+	was, now, err := e.scoreBoth(ctx, e.trained, asTest(d, d.Train...), "test")
+	if err != nil {
+		return err
+	}
+	if was == nil {
+		e.compareReports(reported)
+		return nil
+	}
+	if e.verdict.Models == nil {
+		e.verdict.Models = comparison(was, now, "train")
+		e.note("the models are compared on training records, which cannot reveal overfitting")
+	}
+	// The current model may have trained on these records for longer, so a higher loss counts only if a constant is better too.
+	least := max(was.LogLoss, now.Result.BaseLoss)
+	if now.LogLoss-least > max(e.ModelLogLossRise*least, sigmas*was.LogLossError(now.Score)) {
+		e.fail(report.GateFailure{Check: job.CheckModelLogLoss}, "the new model has a loss of %.4f on its own training records, and the current one %.4f", now.LogLoss, was.LogLoss)
+	}
+	reference := history{modelAUC: cmp.Or(reported, before.AUC), heldOut: before.HeldOut}
+	if len(reference.heldOut) == 0 {
+		reference.heldOut = before.Fit
+	}
+	periods, err := e.periodsIn(ctx, d)
+	if err != nil {
+		return err
+	}
+	for _, p := range periods {
+		if !slices.ContainsFunc(e.verdict.Files, func(f report.FileStats) bool { return f.Name == p.name && isNew(f, before.Files) }) {
+			continue
+		}
+		m, err := e.measure(ctx, d, p, true)
+		if err != nil {
+			return err
+		}
+		scoring := func(k periodCheck) bool { return k.name == job.CheckFileAUC && !d.LabelDelay.Waits() }
+		e.verdict.Failures = append(e.verdict.Failures, e.failures(m, reference, scoring)...)
+	}
+	return nil
+}
+
+// compareReports is for a current model that cannot read the new records, as after a column was renamed. Only the held-out AUCs of
+// the two jobs remain, which are of different records, so the threshold is that of file_auc.
+func (e *examination) compareReports(reported float64) {
+	switch {
+	case reported == 0 || e.HeldOutAUC == 0:
+		e.failIncomparable("that cannot read the new records, and they do not both have a held-out AUC")
+	case reported-e.HeldOutAUC > max(leastAUCDrop, e.FileAUCDrop*(reported-0.5)):
+		e.fail(report.GateFailure{Check: job.CheckModelAUC}, "the new model has a held-out AUC of %.4f, and the current one had %.4f on its own data", e.HeldOutAUC, reported)
+	default:
+		e.note("the current model cannot read the new records, so only the held-out AUCs of the two jobs are compared")
+	}
+}
+
+// isNew reports whether a period has records, and other ones than the earlier periods.
+func isNew(period report.FileStats, earlier []report.FileStats) bool {
+	return period.Records > 0 && !slices.ContainsFunc(earlier, func(f report.FileStats) bool { return sameRecords(f, period) })
 }
 
 // compareFiles compares only labels and missing values, because the job may have any number of the earlier files again.
 func (e *examination) compareFiles(reference history) {
 	for _, file := range e.verdict.Files {
-		if file.Records == 0 || slices.ContainsFunc(reference.files, func(f report.FileStats) bool { return sameRecords(f, file) }) {
+		if !isNew(file, reference.files) {
 			continue
 		}
 		found := e.failures(&measured{FileStats: file}, reference, func(k periodCheck) bool { return k.name == job.CheckLabelRate || k.name == job.CheckMissing })
@@ -50,18 +123,10 @@ func (e *examination) compareFiles(reference history) {
 
 // compareWithReported compares the AUCs of the two models. The current one may have trained on the held-out records, and its
 // own job may have had easier ones. So the new model fails only if it is worse than both figures.
-func (e *examination) compareWithReported(ctx context.Context, trained *model, split string) error {
-	reported, err := reportedAUC(ctx, e.Replaces)
-	if err != nil {
-		return err
-	}
+func (e *examination) compareWithReported(ctx context.Context, trained *model, split string, reported float64) error {
 	was, now, err := e.scoreBoth(ctx, trained, e.Job.Spec.Data, split)
-	if err != nil {
+	if was == nil || err != nil {
 		return err
-	}
-	if was == nil || reported == 0 {
-		e.note("the current model has no AUC to compare with: it held out no records, or cannot read the new ones")
-		return nil
 	}
 	e.verdict.Models = comparison(was, now, split)
 	// With too few records of a label the standard error is NaN, and the comparisons are false.
@@ -84,10 +149,5 @@ func reportedAUC(ctx context.Context, model string) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	for _, split := range []string{"test", "valid"} {
-		if q, ok := r.Measured()[split]; ok && q.AUC.Defined() {
-			return float64(q.AUC), nil
-		}
-	}
-	return 0, nil
+	return r.HeldOutAUC(), nil
 }
