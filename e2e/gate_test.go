@@ -93,6 +93,21 @@ func failedChecks(t *testing.T, result string) (failed []string) {
 	return failed
 }
 
+func TestTheGateFindsAnotherUnit(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	job := writeFile(t, "clicks.yaml", strings.Replace(gatedJob, "type: numeric", "type: numeric, transform: quantile", 1))
+	dir := t.TempDir()
+	deliver(t, dir, 1, impressions(1, 3000, nil))
+	deliver(t, dir, 2, impressions(2, 3000, func(c *click, _ *rand.Rand) { c[3] += "e2" }))
+	run := []string{"run", job, "--page", "off", "--set", "spec.data.root=" + dir}
+	cli(t, 0, append(run, "--workdir", dir+"/first", "--set", "spec.data.train=[day1.csv]")...)
+	_, said := cli(t, 65, append(run, "--workdir", dir+"/next", "--set", "spec.data.train=[day2.csv]", "--from", dir+"/first")...)
+	if !strings.Contains(said, "day2.csv: field price may have another unit") {
+		t.Errorf("the update says: %s", said)
+	}
+}
+
 func TestTheGateJudgesAWarmStart(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()

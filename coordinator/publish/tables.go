@@ -67,7 +67,7 @@ func (*Publisher) Review(ctx context.Context, models string, j *job.Job, periods
 
 func findingsOf(found []gate.Finding) (all []chain.Finding) {
 	for _, f := range found {
-		all = append(all, chain.Finding{Name: f.Name, File: f.Files[0], Records: f.Records, Digest: f.Digest, Waits: f.Waits,
+		all = append(all, chain.Finding{Name: f.Name, File: f.Files[0], Records: f.Records, Digest: f.Digest, Waits: f.Waits, Refit: f.Refit,
 			Accepted: show.Clip(f.Accepted, reasonMax), Why: show.Clip(f.Why, reasonMax)})
 	}
 	return all

@@ -68,6 +68,8 @@ type FileStats struct {
 	// Cardinality is, by field, the number of equally frequent values at which two records would have the same
 	// value as often as they do. It lacks the fields whose values hardly ever repeat.
 	Cardinality map[string]float64 `json:"cardinality,omitempty"`
+	// Quartiles are, by numeric field, the lower and the upper quartile of the absolute values other than 0. Older records lack them.
+	Quartiles map[string][2]float64 `json:"quartiles,omitempty"`
 	// AUC is that of the model before it was trained on the file.
 	AUC *float64 `json:"auc,omitempty"`
 	// Scores has all metrics of that model, such as its mean prediction, also if the labels are all equal. Older records lack it.

@@ -96,6 +96,14 @@ func (p *Split) Drift(d job.Data, sample []*Batch) (all []Notice) {
 	return all
 }
 
+// Misfit says how numbers, of which none is missing, lie outside the bins or the scale that were fitted. It is empty if they do not.
+func (c NumberCheck) Misfit(numbers []float32) string {
+	if c.misfit == nil || c.grows || len(numbers) < driftNumbers {
+		return ""
+	}
+	return c.misfit(numbers)
+}
+
 // binMisfit returns a function that says how numbers do not fit the edges of a field, or nothing if they do.
 func binMisfit(f job.Field) func([]float32) string {
 	return func(numbers []float32) string {

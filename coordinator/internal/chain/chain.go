@@ -110,6 +110,8 @@ type Link struct {
 	Bytes int64 `json:"bytes,omitempty"`
 	// Retook names the newest of the held-back periods that its job has tried together, as a lasting change.
 	Retook string `json:"retook,omitempty"`
+	// Refit: it has accepted a lasting change that needs new bins, so a retraining is due.
+	Refit bool `json:"refit,omitempty"`
 	// Reviewed: it had no job, and holds files of earlier days that have failed the gate.
 	Reviewed bool `json:"reviewed,omitempty"`
 	// Revision is set once the table has other records for its periods than its model has learned.
@@ -225,6 +227,7 @@ func (c Chain) Done(hash, checkpoint string, found ...Finding) []Link {
 	if at := slices.IndexFunc(found, func(f Finding) bool { return f.Accepted != "" }); at >= 0 {
 		l.Note = fmt.Sprintf("a lasting change is accepted from %s on: %s", found[at].Name, found[at].Accepted)
 	}
+	l.Refit = slices.ContainsFunc(found, func(f Finding) bool { return f.Refit })
 	return []Link{*l}
 }
 

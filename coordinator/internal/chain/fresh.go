@@ -53,9 +53,10 @@ func (c Chain) RecentLinks(seconds int64) int {
 }
 
 // Outdated reports whether updates have added a share of the bytes of the recent links, since the last training from scratch.
+// It also reports whether numbers have left their bins for good since then.
 func (c Chain) Outdated(seconds int64, share float64) bool {
 	var added, recent int64
-	first := true
+	first, refit := true, false
 	old := len(c) - c.RecentLinks(seconds)
 	for i, l := range c {
 		if l.State != Trained {
@@ -66,12 +67,13 @@ func (c Chain) Outdated(seconds int64, share float64) bool {
 		if i >= old {
 			recent += bytes
 		}
+		refit = (refit || l.Refit) && l.Fresh == nil
 		if first || l.Fresh != nil {
 			added = 0
 		}
 		first = false
 	}
-	return added > 0 && float64(added) >= share*float64(recent)
+	return refit || added > 0 && float64(added) >= share*float64(recent)
 }
 
 // withBytes returns the link with its Bytes, which then stay when its files are replaced.

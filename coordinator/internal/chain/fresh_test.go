@@ -26,6 +26,19 @@ func TestRetrainingsBecomeRarerUntilTheWindowIsFull(t *testing.T) {
 	}
 }
 
+func TestNumbersThatHaveLeftTheirBinsMakeOneRetrainingDue(t *testing.T) {
+	c := withDay(withDay(nil, 1), 2)
+	c[1].State = Training
+	c[1] = c.Done("hash", "checkpoint", Finding{Accepted: "another unit", Refit: true})[0]
+	if !c.Outdated(0, 0.9) {
+		t.Error("no retraining is due")
+	}
+	c[1].Fresh = &Fresh{}
+	if withDay(c, 3).Outdated(0, 0.9) {
+		t.Error("a second retraining is due")
+	}
+}
+
 func TestRecentFilesAcrossACalendarThatStartsOver(t *testing.T) {
 	var c Chain
 	for _, age := range []int64{100, 101, 102, 103, 1, 2} {

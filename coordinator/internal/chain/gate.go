@@ -28,6 +28,8 @@ type Finding struct {
 	Digest  string
 	// Accepted is what a lasting change is about, if the period is part of one.
 	Accepted string
+	// Refit says that the change has moved numbers out of the model's bins or scale.
+	Refit bool
 	// Why is set if a period of earlier days looks broken. Waits says that its records still wait for late labels.
 	Why   string
 	Waits bool

@@ -29,6 +29,7 @@ var periodChecks = []periodCheck{
 	{name: job.CheckDuplicates, damage: true, run: checks.duplicates},
 	{name: job.CheckMissing, run: byField(checks.missing, func(m *measured) map[string]float64 { return m.Missing })},
 	{name: job.CheckUnknown, run: byField(checks.unknown, func(m *measured) map[string]float64 { return m.Unknown })},
+	{name: job.CheckUnknown, run: checks.units},
 	{name: job.CheckCardinality, run: byField(checks.cardinality, func(m *measured) map[string]float64 { return m.Cardinality })},
 	{name: job.CheckFileAUC, labels: true, damage: true, run: checks.quality},
 }

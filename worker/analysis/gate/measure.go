@@ -35,6 +35,8 @@ type measured struct {
 	unprepared bool
 	// fitted marks the fields whose numbers are binned or standardized.
 	fitted map[string]bool
+	// misfits says, by field, how its numbers have left the bins or the scale of the model.
+	misfits map[string]string
 	// independent is, by field, the number of equally frequent values that would vary as much as the sample's.
 	independent map[string]float64
 	// values are the keys of the sample, in any order.
@@ -142,6 +144,9 @@ func (e *examination) measure(ctx context.Context, of job.Data, p period, score 
 	var beside sync.WaitGroup
 	defer beside.Wait()
 	beside.Go(func() { m.setCardinalities(raw, d.ResolvedFields(), e.Job.TimeColumn()) })
+	if e.log.job == nil {
+		beside.Go(func() { m.setQuartiles(raw, d) })
+	}
 	if e.Accepts() {
 		beside.Go(func() { m.setDependent(raw, d) })
 	}

@@ -94,6 +94,8 @@ type Finding struct {
 	Plausible bool `json:"plausible,omitempty"`
 	// Accepted is why it would have failed, had it not been part of a lasting change.
 	Accepted string `json:"accepted,omitempty"`
+	// Refit says that it is part of a lasting change, and has numbers outside the model's bins or scale.
+	Refit bool `json:"refit,omitempty"`
 	// Why and Waits are set by Review: why it fails, and whether its records still wait for late labels.
 	Why   string `json:"why,omitempty"`
 	Waits bool   `json:"waits,omitempty"`

@@ -20,6 +20,11 @@ const (
 	// noiseMax is the largest standard error of a metric that is worth keeping. It takes about eight records of a class.
 	noiseMax = 0.1
 
+	// unitRatio is the factor by which a quartile of a number's size must jump. That of a counter at most triples from one day to the next.
+	unitRatio = 4
+	// Quartiles take leastSizes numbers other than 0, with leastDistinct different values. A number that is set once a day has fewer.
+	leastSizes, leastDistinct = 50, 3
+
 	// leastLabels is how many equal labels are suspicious when there is nothing to compare with.
 	leastLabels = 1000
 	// It takes leastNumbers numbers to trust their deviation, and leastPairs pairs of equal values to estimate a cardinality.

@@ -93,6 +93,7 @@ func (e *examination) enter(all []*measured, counted bool) {
 		m.Failed = len(m.failures) > 0
 		e.verdict.Failures = append(e.verdict.Failures, m.failures...)
 		finding := Finding{Name: m.Name, Files: m.files, Plausible: m.plausible, Accepted: m.accepted}
+		finding.Refit = m.accepted != "" && len(m.misfits) > 0
 		finding.Short = m.partial && m.Failed || m.few && len(m.failures) == 1 && !e.Accepts()
 		if !m.Failed {
 			finding.Files = m.files[:1]
