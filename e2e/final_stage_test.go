@@ -86,8 +86,17 @@ func TestTheExportedModelKnowsTheNewestRecords(t *testing.T) {
 	if !judge(t, "predict", "--model", first.Workdir, "--split", "test").AsReported {
 		t.Error("predict gives the test file another score than the run did")
 	}
-	if _, said := cli(t, 0, "diagnose", "--model", first.Workdir, "--split", "valid"); !strings.Contains(said, "its scores are too good") {
-		t.Errorf("of records that the model has seen, diagnose says: %s", said)
+	if _, said := cli(t, 0, "diagnose", "--model", first.Workdir, "--split", "valid"); strings.Contains(said, "too good") || !strings.Contains(said, "from before its final stage") {
+		t.Errorf("of records that the exported model has seen, diagnose says: %s", said)
+	}
+	if table, said := cli(t, 0, "evaluate", "--model", first.Workdir+"/artifact", "--split", "valid"); strings.Contains(said, "too good") ||
+		!strings.Contains(table, resultOf(t, first).Metrics["valid"].AUC.String()) {
+		t.Errorf("evaluate does not find the reported AUC: %s%s", table, said)
+	}
+	copied := filepath.Join(t.TempDir(), "copy")
+	cli(t, 0, "export", "--model", first.Workdir, "--out", copied)
+	if _, said := cli(t, 64, "evaluate", "--model", copied, "--split", "valid"); !strings.Contains(said, "would be too good") {
+		t.Errorf("of an artifact alone, evaluate says: %s", said)
 	}
 	manifest, err := export.ReadManifest(filepath.Join(first.Workdir, "artifact"))
 	if err != nil || len(manifest.Scores) != 1 || len(manifest.MeasuredScores) != 2 || manifest.MeasuredScores[1].AUC != float64(before) {

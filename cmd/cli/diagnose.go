@@ -21,6 +21,7 @@ import (
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -177,6 +178,19 @@ func (a *app) diagnoseModels(ctx context.Context, f *diagnoseFlags) (err error) 
 			return err
 		}
 		defer opened.Close() // read only
+		// With two models, the average must be that of the exported ones.
+		if len(f.models) == 1 && hasLearned(j, f.records.split) {
+			measured, release, err := a.openMeasured(ctx, place, artifact.Single(opened, j), f.records.split)
+			if err != nil {
+				return err
+			}
+			defer release() // read only, and a temporary copy
+			opened = measured.Members[0].Artifact
+			if j, err = artifact.JobOf(opened); err != nil {
+				return err
+			}
+			j = beforeFinalStage(j)
+		}
 		m, err := diagnose.Open(opened, j)
 		if err != nil {
 			return fmt.Errorf("model %s: %w", place, err)

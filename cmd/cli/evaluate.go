@@ -185,6 +185,13 @@ func (a *app) withPredictions(ctx context.Context, f *evaluateFlags, location st
 	if err := predict.CheckEvaluable(models); err != nil {
 		return err
 	}
+	if hasLearned(models.Members[0].Job, f.split) {
+		var remove func() error
+		if models, remove, err = a.openMeasured(ctx, location, models, f.split); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, remove()) }()
+	}
 	d, split, err := f.data(ctx, models.Members[0].Job.Spec.Data)
 	if err != nil {
 		return err

@@ -123,6 +123,13 @@ class Model:
             except InputError as error:
                 raise InputError(str(error).replace(str(given), "the table")) from None
 
+    def _location(self, command: str, data: Data) -> Path:
+        """Return the model's directory. To evaluate a split, that is the run's, which has the model from before the final stage."""
+        whole = self._checkpoints and self._checkpoints.intact() and self._run.intact()
+        if command == "evaluate" and data is None and whole and self._source.path.parent == self._run.path.parent:
+            return self._run.path.parent
+        return self._snapshot.directory()
+
     def _ask(
         self,
         command: str,
@@ -143,12 +150,12 @@ class Model:
             options.setdefault("root", os.sep)  # all paths are absolute, and the current directory may have been deleted
         for attempt in range(1, ATTEMPTS + 1):  # temporary files may be deleted during this very call
             with suppress(FileNotFoundError) if attempt < ATTEMPTS else nullcontext(), self._exchange() as (given, out):
-                paths = {flag: model._snapshot.directory() for flag, model in models.items()}
+                paths = {flag: model._location(command, data) for flag, model in models.items()}
                 arguments = flags(data=_data.files(data, given, without), out=out, **paths, **options)
                 try:
                     messages = self._resident.run([command, *arguments], paths.values())
                 except FathomError:
-                    moved = any(paths[flag] != model._snapshot.directory() for flag, model in models.items())
+                    moved = any(paths[flag] != model._location(command, data) for flag, model in models.items())
                     if attempt < ATTEMPTS and (moved or not (given if isinstance(data, pa.Table) else out.parent).exists()):
                         continue
                     raise
@@ -163,6 +170,8 @@ class Model:
         self, data: Data = None, *, by: str | Iterable[str] = (), against: "Model | str | Iterable[str] | None" = None, **options: Any
     ) -> Data:
         """Measure the model on labelled records, like `fathom evaluate`. Without data, it takes the test split of the training.
+
+        If a final stage has trained on that split, it measures the model from before that stage, which only the run's directory has.
 
         The result has a row for each task, segment and metric, with the value and the ends of its 95 % confidence interval, low and
         high. `by` names columns whose values are measured apart. `against` is a second model, or the column with the scores of
