@@ -3,7 +3,10 @@ package coordinator
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"slices"
 	"time"
+
+	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
@@ -43,6 +46,30 @@ type origin struct {
 	Rearranged bool `json:"rearranged,omitempty"`
 	// Constants are the numbers that were constant in that job, and are fitted again.
 	Constants []string `json:"constants,omitempty"`
+	// Missing names the fields that a training record of that job, or of one before it, had no value for.
+	Missing []string `json:"missing,omitempty"`
+}
+
+// withMissingBefore returns the fields of a job's data, and marks those that had missing values in a model that the job
+// continues from. Otherwise one day without a missing value would make servers demand the column.
+func (p *position) withMissingBefore(fields []*proto.FieldStatus) []*proto.FieldStatus {
+	missing := map[string]bool{}
+	for _, f := range p.status.GetFields() { // of an earlier stage, which may have had another origin
+		missing[f.GetName()] = f.GetMissingBefore()
+	}
+	if p.origin != nil {
+		for _, name := range p.origin.Missing {
+			missing[name] = true
+		}
+	}
+	marked := slices.Clone(fields)
+	for i, f := range fields {
+		if missing[f.GetName()] {
+			marked[i] = pb.CloneOf(f)
+			marked[i].MissingBefore = true
+		}
+	}
+	return marked
 }
 
 // originOf is a checkpoint of the job as an origin.

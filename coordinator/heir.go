@@ -84,7 +84,7 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 		return nil, err
 	}
 	p := &predecessor{job: next, source: of, origin: origin{Location: location, Step: of.Step, Hash: of.StateHash,
-		Heir: true, Version: version, Artifact: of.Artifact, Frozen: map[string]string{}}}
+		Heir: true, Version: version, Artifact: of.Artifact, Frozen: map[string]string{}, Missing: checkpoint.EverMissing(of.Fields)}}
 	changes, err := next.Changes(before)
 	if err != nil {
 		return nil, err

@@ -203,7 +203,7 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 		p.status.Splits, p.status.TeacherAuc = agreed.GetSplits(), agreed.GetTeacherAuc()
 		p.status.Notices = r.notices(stage, int64(rows), agreed)
 		if fields := agreed.GetFields(); len(fields) <= fieldsMax {
-			p.status.Fields = fields
+			p.status.Fields = p.withMissingBefore(fields)
 		}
 		if r.submitted.Follows && p.then == nil { // else it has begun already
 			p.smoothing = smoothingOf(stage, agreed)

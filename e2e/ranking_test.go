@@ -72,7 +72,7 @@ func TestRequestsAreRankedAlikeOnAnyCluster(t *testing.T) {
 	}
 
 	with, _ := cli(t, 0, "predict", "--model", work, "--data", writeFile(t, "a.csv", "item,title,position\np1,word3 SIZE7 红色,8\np1,,2\n"))
-	without, _ := cli(t, 0, "predict", "--model", work, "--data", writeFile(t, "b.jsonl", `{"item": "p1", "title": ["Word3!", "size7, 红色"]}`+"\n"+`{"item": "p1"}`))
+	without, _ := cli(t, 0, "predict", "--model", work, "--data", writeFile(t, "b.jsonl", `{"item": "p1", "title": ["Word3!", "size7, 红色"]}`+"\n"+`{"item": "p1", "title": null}`))
 	if with != without {
 		t.Errorf("the position, or the spelling of the title, changes the scores:\n%s%s", with, without)
 	}

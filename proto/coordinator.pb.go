@@ -2592,17 +2592,18 @@ func (x *Publication) GetFindings() []byte {
 type FieldStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Values        uint64                 `protobuf:"varint,2,opt,name=values,proto3" json:"values,omitempty"`                   // different ones in training, with those of fields that share rows
-	Compared      bool                   `protobuf:"varint,3,opt,name=compared,proto3" json:"compared,omitempty"`               // another split was compared with training
-	Unknown       float64                `protobuf:"fixed64,4,opt,name=unknown,proto3" json:"unknown,omitempty"`                // share of its values that training does not have
-	Step          uint64                 `protobuf:"varint,5,opt,name=step,proto3" json:"step,omitempty"`                       // at which the rest was measured; 0: not yet
-	Norm          float32                `protobuf:"fixed32,6,opt,name=norm,proto3" json:"norm,omitempty"`                      // mean norm of the embeddings that samples read
-	Gradient      float32                `protobuf:"fixed32,7,opt,name=gradient,proto3" json:"gradient,omitempty"`              // root mean square of the gradients of the samples' losses by them
-	Missing       *float64               `protobuf:"fixed64,8,opt,name=missing,proto3,oneof" json:"missing,omitempty"`          // share of the training records without a value; unset by earlier versions
-	Several       bool                   `protobuf:"varint,9,opt,name=several,proto3" json:"several,omitempty"`                 // some training record has several values, or a weighted one
-	Forms         string                 `protobuf:"bytes,12,opt,name=forms,proto3" json:"forms,omitempty"`                     // how its times, decimals or booleans are written: job.Field.Forms
-	Rare          []int64                `protobuf:"varint,13,rep,packed,name=rare,proto3" json:"rare,omitempty"`               // about how many values occur exactly once, twice and so on in training; empty from earlier versions
-	Occurrences   []int64                `protobuf:"varint,14,rep,packed,name=occurrences,proto3" json:"occurrences,omitempty"` // the same from a larger sample, with the records of a final stage: job.Facts.Occurrences
+	Values        uint64                 `protobuf:"varint,2,opt,name=values,proto3" json:"values,omitempty"`                                     // different ones in training, with those of fields that share rows
+	Compared      bool                   `protobuf:"varint,3,opt,name=compared,proto3" json:"compared,omitempty"`                                 // another split was compared with training
+	Unknown       float64                `protobuf:"fixed64,4,opt,name=unknown,proto3" json:"unknown,omitempty"`                                  // share of its values that training does not have
+	Step          uint64                 `protobuf:"varint,5,opt,name=step,proto3" json:"step,omitempty"`                                         // at which the rest was measured; 0: not yet
+	Norm          float32                `protobuf:"fixed32,6,opt,name=norm,proto3" json:"norm,omitempty"`                                        // mean norm of the embeddings that samples read
+	Gradient      float32                `protobuf:"fixed32,7,opt,name=gradient,proto3" json:"gradient,omitempty"`                                // root mean square of the gradients of the samples' losses by them
+	Missing       *float64               `protobuf:"fixed64,8,opt,name=missing,proto3,oneof" json:"missing,omitempty"`                            // share of the training records without a value; unset by earlier versions
+	Several       bool                   `protobuf:"varint,9,opt,name=several,proto3" json:"several,omitempty"`                                   // some training record has several values, or a weighted one
+	Forms         string                 `protobuf:"bytes,12,opt,name=forms,proto3" json:"forms,omitempty"`                                       // how its times, decimals or booleans are written: job.Field.Forms
+	Rare          []int64                `protobuf:"varint,13,rep,packed,name=rare,proto3" json:"rare,omitempty"`                                 // about how many values occur exactly once, twice and so on in training; empty from earlier versions
+	Occurrences   []int64                `protobuf:"varint,14,rep,packed,name=occurrences,proto3" json:"occurrences,omitempty"`                   // the same from a larger sample, with the records of a final stage: job.Facts.Occurrences
+	MissingBefore bool                   `protobuf:"varint,15,opt,name=missing_before,json=missingBefore,proto3" json:"missing_before,omitempty"` // a model that the job continues from was trained on records without a value
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2719,6 +2720,13 @@ func (x *FieldStatus) GetOccurrences() []int64 {
 		return x.Occurrences
 	}
 	return nil
+}
+
+func (x *FieldStatus) GetMissingBefore() bool {
+	if x != nil {
+		return x.MissingBefore
+	}
+	return false
 }
 
 // Part is a training file of a job in the order of time.
@@ -7259,7 +7267,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x1b\n" +
 	"\theld_back\x18\x05 \x03(\tR\bheldBack\x12\x16\n" +
 	"\x06outage\x18\x14 \x01(\bR\x06outage\x12\x1a\n" +
-	"\bfindings\x18\x15 \x01(\fR\bfindings\"\xc4\x02\n" +
+	"\bfindings\x18\x15 \x01(\fR\bfindings\"\xeb\x02\n" +
 	"\vFieldStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06values\x18\x02 \x01(\x04R\x06values\x12\x1a\n" +
@@ -7272,7 +7280,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\aseveral\x18\t \x01(\bR\aseveral\x12\x14\n" +
 	"\x05forms\x18\f \x01(\tR\x05forms\x12\x12\n" +
 	"\x04rare\x18\r \x03(\x03R\x04rare\x12 \n" +
-	"\voccurrences\x18\x0e \x03(\x03R\voccurrencesB\n" +
+	"\voccurrences\x18\x0e \x03(\x03R\voccurrences\x12%\n" +
+	"\x0emissing_before\x18\x0f \x01(\bR\rmissingBeforeB\n" +
 	"\n" +
 	"\b_missing\".\n" +
 	"\x04Part\x12\x12\n" +

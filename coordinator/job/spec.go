@@ -163,6 +163,8 @@ type Data struct {
 	// Lacking lists the columns of labels and of fields with a ScoringValue that are not read from the files to be scored. It is no
 	// setting either.
 	Lacking []string `json:"-"`
+	// Needed lists, sorted, the columns that a record to be scored must have. It is no setting: see WithNeeded.
+	Needed []string `json:"-"`
 	// Shown lists further columns to read for dataset.Split.Texts, and is no setting.
 	Shown []string `json:"-"`
 	// Removed are unused fields that are read only to tell the split of a record. See Job.ForScoring.

@@ -21,7 +21,7 @@ func TestSlowClientsAreHungUpOn(t *testing.T) {
 	m := model(t, 0)
 	s := serve(t, "--model", m.dir)
 	slow := request(`{"records": []}`)
-	body := `{"records": [` + strings.Repeat("{},", 9999) + `{}]}` // of a length that is not announced
+	body := `{"context": {"user": null, "page": null, "tags": null, "age": null}, "candidates": [` + strings.Repeat("{},", 9999) + `{}]}` // of a length that is not announced
 	large := fmt.Sprintf("POST /v1/predict HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(body), body)
 	var all sync.WaitGroup
 	for range 20 {

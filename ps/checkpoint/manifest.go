@@ -109,6 +109,8 @@ type Field struct {
 	Name string `json:"name"`
 	// Missing is the share of the training records that have no value.
 	Missing float64 `json:"missing"`
+	// MissingBefore reports whether a model that this one continues from was trained on records without a value.
+	MissingBefore bool `json:"missing_before,omitempty"`
 	// Unknown is the share of the held-out values that the training files lack; nil without held-out records.
 	Unknown *float64 `json:"unknown,omitempty"`
 	// Several reports whether some training record has several values, or a weighted one.
@@ -126,13 +128,35 @@ func FormsOf(fields []Field) map[string]string {
 	return forms
 }
 
+// EverMissing names the fields for which a training record of the model, or of one that it continues from, had no value.
+func EverMissing(fields []Field) (names []string) {
+	for _, f := range fields {
+		if f.Missing > 0 || f.MissingBefore {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
+// NeverMissing returns the set of the fields that EverMissing does not name.
+func NeverMissing(fields []Field) map[string]bool {
+	names := map[string]bool{}
+	for _, f := range fields {
+		names[f.Name] = true
+	}
+	for _, name := range EverMissing(fields) {
+		delete(names, name)
+	}
+	return names
+}
+
 // FieldsOf returns the fields of a job's status as they are stored.
 func FieldsOf(s *proto.JobStatus) (all []Field) {
 	for _, f := range s.GetFields() {
 		if f.Missing == nil {
 			continue
 		}
-		one := Field{Name: f.GetName(), Missing: f.GetMissing(), Several: f.GetSeveral(), Forms: f.GetForms()}
+		one := Field{Name: f.GetName(), Missing: f.GetMissing(), MissingBefore: f.GetMissingBefore(), Several: f.GetSeveral(), Forms: f.GetForms()}
 		if f.GetCompared() {
 			one.Unknown = new(f.GetUnknown())
 		}

@@ -118,7 +118,7 @@ func JobOf(model *export.Artifact) (*job.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	j.Spec.Data = j.Spec.Data.WithForms(checkpoint.FormsOf(model.Manifest.Fields))
+	j.Spec.Data = j.Spec.Data.WithForms(checkpoint.FormsOf(model.Manifest.Fields)).WithNeeded(checkpoint.NeverMissing(model.Manifest.Fields))
 	if model.Manifest.Compact() {
 		j = j.ForScoring()
 	}

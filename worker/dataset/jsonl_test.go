@@ -75,7 +75,6 @@ func TestJSONMembersThatMayBeMistakes(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	checkNotices(t, s, `missing in every record: no line has the member "city"`)
 	d.Fields = d.Fields[:1]
 	if _, err := OpenScoring(t.Context(), d, "test", quiet()); err == nil || !strings.Contains(err.Error(), `"city"`) {
 		t.Errorf("records without any field: %v", err)

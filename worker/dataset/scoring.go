@@ -124,6 +124,10 @@ func openScoring(ctx context.Context, d job.Data, split string, tolerance schema
 		return nil, err
 	}
 	configure(s)
+	foreign := tolerance == schema.Strict && d.Events == nil // the model of an event log fills in columns
+	if foreign {
+		source.Demand(sources[split], d.Needs)
+	}
 	if len(sources[split]) == 0 {
 		err = noSplit(split)
 	} else if split != "train" {
@@ -133,7 +137,11 @@ func openScoring(ctx context.Context, d job.Data, split string, tolerance schema
 		err = s.index(ctx, split, sources[split], d.MaxBadRecords)
 	}
 	if err == nil && !s.recalled {
-		err = s.noteAbsent(sources[split])
+		s.noteLacks(lacksOf(sources[split]))
+		err = s.checkSomeMember(sources[split])
+	}
+	if err == nil && foreign {
+		err = s.checkSpellings(&d, sources[split])
 	}
 	if err == nil && split == "train" {
 		err = s.fit(s.vocabulary.fits())
@@ -148,9 +156,8 @@ func openScoring(ctx context.Context, d job.Data, split string, tolerance schema
 	return s, nil
 }
 
-// noteAbsent warns of columns that files lack, or that no line of JSON has. Like requests, a few records may well lack one, but not all.
-func (s *Set) noteAbsent(sources []source.Source) error {
-	s.noteLacks(lacksOf(sources))
+// checkSomeMember refuses JSON Lines that have none of the columns.
+func (s *Set) checkSomeMember(sources []source.Source) error {
 	absent := source.Absent(sources, s.schema)
 	read := len(s.schema.Columns)
 	if s.schema.Unlabelled {
@@ -159,8 +166,22 @@ func (s *Set) noteAbsent(sources []source.Source) error {
 	if len(absent) >= read {
 		return &InputError{File: sources[0].Name(), Msg: absent[0]}
 	}
-	for _, msg := range absent {
-		s.members = append(s.members, Notice{Text: "missing in every record: " + msg})
+	return nil
+}
+
+// checkSpellings applies CheckAbsent to the columns that no line of a JSON Lines file has.
+func (s *Set) checkSpellings(d *job.Data, sources []source.Source) error {
+	for _, src := range sources {
+		absent, others := source.Unmatched(src)
+		var unread UnreadNames
+		for _, name := range others {
+			unread.Add([]byte(name))
+		}
+		for _, column := range absent {
+			if err := CheckAbsent(d, column, &unread); err != nil {
+				return &InputError{File: src.Name(), Msg: "the lines have " + err.Error()}
+			}
+		}
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ def test_the_loop_gives_a_ranker_whose_scores_the_log_repeats(tmp_path, monkeypa
         for i in range(40):
             answer, _ = post(ready, "recommend", wish(i) | {"rank": {"model": "ranker"}})
             assert set(answer.get("missing", [])) <= {"device"}
-            _, hashes[str(i)] = post(ready, "predict?model=ranker", {"context": {"user": i}, "candidates": [{"item": "p3"}]})
+            _, hashes[str(i)] = post(ready, "predict?model=ranker", {"records": [dict.fromkeys(rows.columns) | {"user": i, "item": "p3"}]})
     shown = logged("shop.shown")
     assert dict(shown.select('"user", fathom_ranker').fetchall()) == hashes
     for arm, version in ("stable", "000001"), ("current", "000002"):

@@ -48,7 +48,7 @@ func TestTheLaterExamplesOfTheGuidesRun(t *testing.T) {
 
 	g.page = "serving.md"
 	const ready = "curl localhost:8080/v2/health/ready"
-	run(t, dir, helpers, `echo '{"records": [{"user": "u17"}]}' > request.json`,
+	run(t, dir, helpers, `echo '{"records": [{"user": "u17", "page": "p3", "city": "city2", "price": 12.5}]}' > request.json`,
 		g.example("--table-cache", "s3://models/clicks", "models", "/var/cache/fathom", "cache &"), ready, "stop",
 		g.example("--log-keep", "impression_id", "impression_id &"), ready, "stop",
 		g.example("canary", "11", "1", "12", "2", "models/stable", "models/stable &"), "stop",

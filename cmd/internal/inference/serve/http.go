@@ -86,9 +86,6 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 	if warning := q.Unfilled.Warning(q.Model()); warning != "" {
 		h.Set(warningHeader, warning)
 	}
-	if x.reader.blank != nil {
-		h.Set(warningHeader, "the records have none of the model's columns")
-	}
 	x.reader.catalog.warn(h)
 	name(h, q.Model())
 	h.Set("Content-Type", "application/json")

@@ -40,6 +40,9 @@ func (d *reader) meaningOf(path []byte) meaning {
 	}
 	m := meaning{column: d.request.Column(path), below: d.request.Below(path)}
 	m.exact = m.column >= 0 && d.request.Columns()[m.column] == string(path)
+	if m.column < 0 && m.below == nil {
+		d.unread.Add(path)
+	}
 	if n < meaningsMax && len(path) <= pathBytesMax {
 		if n == len(d.meanings) {
 			d.meanings = slices.Grow(d.meanings, 1)[:n+1]
@@ -78,7 +81,6 @@ func (d *reader) members(what string, read func(c int) error) error {
 			d.direct = append(d.direct, m.column)
 			return read(m.column)
 		}
-		d.stray = true
 		return d.visit(name, m, place{})
 	})
 	if err != nil {
@@ -228,7 +230,7 @@ func (d *reader) elements(below []int, at place) error {
 	return nil
 }
 
-// excuse lets a strict request lack columns, because what they would lie within is null or an empty list.
+// excuse lets a request lack columns, because what they would lie within is null or an empty list.
 func (d *reader) excuse(columns []int) {
 	for _, c := range columns {
 		d.excused[c] = true

@@ -149,10 +149,10 @@ func follow(v json.RawMessage, path []string) string {
 func TestARequestWithoutAKnownColumnIsNotScoredInSilence(t *testing.T) {
 	s := clicks(t)
 	for body, refused := range map[string]bool{
-		`{"records": [{"usr": 17}]}`:                         true,
+		`{"records": [{"who": 17}]}`:                         true,
 		`{"context": {"a": 1}, "candidates": [{"b": 2}]}`:    true,
-		`{"inputs": {"usr": [17]}}`:                          true,
-		`{"records": [{"usr": 17}, {"user": null}]}`:         false,
+		`{"inputs": {"who": [17]}}`:                          true,
+		`{"records": [{"who": 17}, {"user": null}]}`:         false,
 		`{"context": {"USER": 1}, "candidates": [{"b": 2}]}`: false,
 	} {
 		if code, text := posted(s, "/v1/predict", body); refused != (code == 400) || refused != strings.Contains(text, "which are user, tags, age") {

@@ -2,11 +2,11 @@ package serve
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"encoding/json/jsontext"
@@ -32,6 +32,9 @@ type reader struct {
 	ofContext []bool
 	// excused says which columns even a strict request may lack.
 	excused []bool
+	// lacking has, by column, the first record that neither has it nor gets it from the catalog, or -1.
+	lacking []int
+	unread  dataset.UnreadNames
 	// what and number name the record that is being read. The number is -1 if it is in no list.
 	what   string
 	number int
@@ -44,9 +47,6 @@ type reader struct {
 	background []byte
 	// objection is the first thing that a strict request is refused for.
 	objection error
-	// blank says that the request has none of the model's columns, and stray that it has another name. Empty records are scored.
-	blank error
-	stray bool
 
 	// meanings has those of the members of the record before, and member is the number of the next one: see members.go.
 	meanings []meaning
@@ -81,7 +81,11 @@ func (d *reader) read(r *engine.Request, items *completion, body *bytes.Buffer, 
 	d.json.Reset(body, lenient...)
 	columns := len(r.Columns())
 	d.request, d.strict, d.objection = r, false, nil
-	d.blank, d.stray = nil, false
+	d.unread.Reset()
+	d.lacking = d.lacking[:0]
+	for range columns {
+		d.lacking = append(d.lacking, -1)
+	}
 	d.catalog = items
 	d.ofContext = append(d.ofContext[:0], make([]bool, columns)...)
 	d.excused = append(d.excused[:0], make([]bool, columns)...)
@@ -101,11 +105,12 @@ func (d *reader) read(r *engine.Request, items *completion, body *bytes.Buffer, 
 	if _, err := d.json.ReadToken(); !errors.Is(err, io.EOF) {
 		return errors.New("the request is not valid JSON: something follows its end")
 	}
-	if r.N > 0 && !d.strict && !items.hasIDs() {
-		d.blank = checkSomeColumn(r)
+	var foreign error
+	if r.N > 0 && d.unread.Any() && !items.hasIDs() {
+		foreign = foreignRequest(r)
 	}
-	if d.blank != nil && d.stray {
-		return d.blank
+	for c := range columns { // before fill, after which every column of ids seems to be there
+		d.excused[c] = d.excused[c] || r.Completes(c)
 	}
 	for c := range columns {
 		if d.ofContext[c] {
@@ -115,29 +120,10 @@ func (d *reader) read(r *engine.Request, items *completion, body *bytes.Buffer, 
 			return err
 		}
 	}
-	if r.Strict = d.strict; r.Strict {
-		return d.objection
+	if r.Strict = d.strict; !r.Strict {
+		d.objection = foreign
 	}
-	return nil
-}
-
-// checkSomeColumn reports a request that has none of the model's columns. All its records would get one score, whatever they say.
-func checkSomeColumn(r *engine.Request) error {
-	var names []string
-	for c, name := range r.Columns() {
-		if r.Kind(c) == dataset.ExtraColumn {
-			continue
-		}
-		namesItems := r.Completes(c) && !r.Model().Supplies(name)
-		if r.Count(c) > 0 || namesItems {
-			return nil
-		}
-		names = append(names, name)
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	return fmt.Errorf("the request has none of the model's columns, which are %s: check their spelling, or set one to null", show.Clip(strings.Join(names, ", "), 200))
+	return cmp.Or(d.checkColumns(), d.objection)
 }
 
 // object calls member with the name of every member of an object, whose value it reads.
@@ -326,6 +312,8 @@ func (d *reader) fill(c, n int) (err error) {
 		if whole, err = d.complete(c, n); err != nil {
 			return err
 		}
+	} else if d.lacking[c] < 0 {
+		d.lacking[c] = has
 	}
 	if !whole && d.objection == nil && !d.excused[c] && d.request.Kind(c) != dataset.ExtraColumn && !d.request.Completes(c) {
 		d.objection = fmt.Errorf("record %d has no column %q", has, d.request.Columns()[c])

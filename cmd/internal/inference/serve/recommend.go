@@ -22,7 +22,7 @@ type recommendation struct {
 	// ID is that of the request, or a new one if the list is logged.
 	ID    string        `json:"id,omitempty"`
 	Items []engine.Item `json:"items"`
-	// Missing lists the user's columns that the context lacks, so that a misspelled one does not go unnoticed.
+	// Missing lists the user's columns that the context lacks, and may lack because training records did.
 	Missing []string `json:"missing,omitempty"`
 	// Known and Unknown are those of an engine.User.
 	Known   *bool    `json:"known_user,omitempty"`
@@ -181,14 +181,24 @@ func (l *listing) versionOf(f *followed, named string) string {
 
 // readUser makes a context the only record of a request.
 func (to *recommendation) readUser(x *exchange, q *engine.Request, context []byte, retriever *engine.Request) error {
-	err := x.reader.read(q, nil, bytes.NewBuffer(fmt.Appendf(nil, `{"candidates":[],"context":%s}`, context)), false)
+	if err := x.reader.read(q, nil, bytes.NewBuffer(fmt.Appendf(nil, `{"candidates":[],"context":%s}`, context)), false); err != nil {
+		return err
+	}
+	missing := to.Missing
 	for _, column := range slices.DeleteFunc(q.Model().UserColumns(retriever.Catalog()), retriever.Model().Supplies) {
-		if q.Count(q.Column([]byte(column))) == 0 && !slices.Contains(to.Missing, column) {
-			to.Missing = append(to.Missing, column)
+		c := q.Column([]byte(column))
+		if q.Count(c) > 0 {
+			continue
+		}
+		if err := checkAbsent(q, c, &x.reader.unread); err != nil && !x.reader.excused[c] {
+			return fmt.Errorf("the context for model %s has %w", q.Model().Name, err)
+		}
+		if !slices.Contains(missing, column) {
+			missing = append(missing, column)
 		}
 	}
-	q.N = 1
-	return err
+	q.N, to.Missing = 1, missing
+	return nil
 }
 
 // readLogged is readUser for the model of an event log. It leaves in the context what only a ranker reads.

@@ -72,11 +72,13 @@ type inputs struct {
 	given          []bool // by column: it was read in the first pass
 	added          int
 	unread         error // names the first tensor that the model does not read
+	unreadNames    dataset.UnreadNames
 }
 
 // read calls pass, which calls add with each tensor, and then checks the request.
 func (in *inputs) read(r *engine.Request, items *completion, strict bool, pass func() error) error {
-	*in = inputs{request: r, items: items, exact: true, given: append(in.given[:0], make([]bool, len(r.Columns()))...)}
+	in.unreadNames.Reset()
+	*in = inputs{request: r, items: items, exact: true, unreadNames: in.unreadNames, given: append(in.given[:0], make([]bool, len(r.Columns()))...)}
 	r.N, r.Strict = 1, strict
 	err := pass()
 	if in.exact = false; err == nil && in.inexact {
@@ -96,6 +98,10 @@ func (in *inputs) read(r *engine.Request, items *completion, strict bool, pass f
 			if given, err = items.fill(c, r.N); err != nil {
 				return err
 			}
+		} else if !given && r.N > 0 {
+			if err := checkAbsent(r, c, &in.unreadNames); err != nil {
+				return fmt.Errorf("the inputs have %w (in a tensor, NaN and the empty string stand for null)", err)
+			}
 		}
 		if strict && r.N > 0 && !given && r.Kind(c) != dataset.ExtraColumn {
 			return fmt.Errorf("there is no input for column %q", name)
@@ -110,6 +116,9 @@ func (in *inputs) add(t *tensor, of elements) error {
 	exact := c >= 0 && in.request.Columns()[c] == string(t.name)
 	switch {
 	case c < 0 || !exact && in.given[c]:
+		if c < 0 && in.exact {
+			in.unreadNames.Add(t.name)
+		}
 		if in.unread == nil {
 			in.unread = t.fault(errors.New("the model reads no such column"))
 		}

@@ -2,6 +2,7 @@ package source
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,6 +34,8 @@ type found struct {
 	listed bool
 	// depth counts the objects around the values. The least one wins: "a.b" comes before b in a.
 	depth int
+	// excused says that the column lies within null or an empty list, which declares its value missing.
+	excused bool
 }
 
 // jsonColumn collects the values of a column, and where those of each record end.
@@ -104,13 +107,20 @@ func (j *jsonDecoder) find(depth int, listed bool) error {
 		} else {
 			err = p.skip(nil)
 		}
-		if err != nil || !wanted || at.col < 0 {
+		if err != nil || !wanted {
 			return err
 		}
-		f, v := &j.found[at.col], bytes.TrimLeft(p.line[start:p.InputOffset()], ": \t\r\n")
+		v := bytes.TrimLeft(p.line[start:p.InputOffset()], ": \t\r\n")
+		if at.inside && isNothing(v) {
+			j.excuseWithin(j.path)
+		}
+		if at.col < 0 {
+			return nil
+		}
+		f := &j.found[at.col]
 		switch {
 		case len(f.values) == 0 || depth < f.depth:
-			*f = found{append(f.values[:0], v), listed, depth}
+			*f = found{values: append(f.values[:0], v), listed: listed, depth: depth}
 		case depth > f.depth:
 		case listed:
 			f.values = append(f.values, v)
@@ -121,6 +131,21 @@ func (j *jsonDecoder) find(depth int, listed bool) error {
 	})
 	j.path = j.path[:outer]
 	return err
+}
+
+// isNothing reports whether a JSON value is null or an empty list.
+func isNothing(v []byte) bool {
+	return v[0] == 'n' || v[0] == '[' && len(bytes.TrimSpace(v[1:len(v)-1])) == 0
+}
+
+// excuseWithin lets the line lack the needed columns that lie within a path.
+func (j *jsonDecoder) excuseWithin(path []byte) {
+	for i := range j.d.read {
+		read := &j.d.read[i]
+		if read.needed && len(read.name) > len(path) && read.name[len(path)] == '.' && strings.EqualFold(read.name[:len(path)], string(path)) {
+			j.found[i].excused = true
+		}
+	}
 }
 
 // findInside is find for a value that paths lead into. It may be an object in other words: a text, or a map that is written as a list.
@@ -139,7 +164,9 @@ func (j *jsonDecoder) findInside(depth int, listed bool) error {
 	for path, at := range j.d.paths {
 		if rest, within := strings.CutPrefix(path, outer); ok && within && at.col >= 0 && len(j.found[at.col].values) == 0 {
 			if member := tree.At(rest); member.Kind != spelling.Null {
-				j.found[at.col] = found{[][]byte{member.AppendJSON(nil)}, false, depth}
+				j.found[at.col] = found{values: [][]byte{member.AppendJSON(nil)}, depth: depth}
+			} else {
+				j.found[at.col].excused = true // the tree does not tell null from an absent member
 			}
 		}
 	}
@@ -149,6 +176,9 @@ func (j *jsonDecoder) findInside(depth int, listed bool) error {
 // take adds what a line has of a column.
 func (j *jsonDecoder) take(c *jsonColumn, read *jsonRead, f *found) error {
 	if len(f.values) == 0 {
+		if read.needed && !f.excused {
+			return errors.New("the line has " + fault.Needed(read.name))
+		}
 		return nil
 	}
 	if !read.seen.Load() {

@@ -47,6 +47,8 @@ type jsonRead struct {
 	// fixed is the path of a member if the column has objects that always have the same members.
 	fixed string
 	seen  atomic.Bool // in any line decoded
+	// needed says that a line without the column is a bad record.
+	needed bool
 }
 
 func (j *jsonDialect) syntax() *syntax      { return &j.syn }
@@ -378,6 +380,37 @@ func Absent(sources []Source, s *schema.Schema) (faults []string) {
 		}
 	}
 	return faults
+}
+
+// Demand makes a line of JSON a bad record if it lacks a column for which needed is true. Call it before any is decoded.
+func Demand(sources []Source, needed func(column string) bool) {
+	for _, src := range sources {
+		if j := jsonOf(src); j != nil {
+			for i := range j.read {
+				j.read[i].needed = needed(j.read[i].name)
+			}
+		}
+	}
+}
+
+// Unmatched returns, for a decoded file of JSON Lines, the columns that no line has unless they are demanded, and the
+// members of its first lines that are not read.
+func Unmatched(src Source) (absent, unread []string) {
+	j := jsonOf(src)
+	if j == nil {
+		return nil, nil
+	}
+	for i := range j.read {
+		if read := &j.read[i]; !read.needed && !read.seen.Load() {
+			absent = append(absent, read.name)
+		}
+	}
+	for _, name := range j.names {
+		if _, read := j.paths[name]; !read {
+			unread = append(unread, name)
+		}
+	}
+	return absent, unread
 }
 
 // has reports whether a decoded line has a column.
