@@ -114,6 +114,12 @@ groups:
         annotations:
           summary: A server cannot read or load the newest version of model {{ $labels.model }}, and answers with an older one.
           action: Its log and GET /v1/models say why.
+      - alert: FathomClientsLackAColumn
+        expr: increase(fathom_serve_diverted_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Requests lack a column that the newest version of model {{ $labels.model }} needs, and an older one answers them.
+          action: The server's log names the column. Make the clients send it before the server restarts.
       - alert: FathomServingFallsBehind
         expr: fathom_serve_events_up == 0 or fathom_serve_catalog_stale == 1
         for: 5m

@@ -172,6 +172,21 @@ tests:
               summary: A server cannot read or load the newest version of model m, and answers with an older one.
               action: Its log and GET /v1/models say why.
 
+  - name: a new version needs a column that a client does not send
+    interval: 1m
+    input_series:
+      - {series: 'fathom_serve_diverted_total{model="m"}', values: '0 0 0 5 9x30'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: FathomClientsLackAColumn, exp_alerts: []}
+      - eval_time: 5m
+        alertname: FathomClientsLackAColumn
+        exp_alerts:
+          - exp_labels: {severity: warning, model: m}
+            exp_annotations:
+              summary: Requests lack a column that the newest version of model m needs, and an older one answers them.
+              action: The server's log names the column. Make the clients send it before the server restarts.
+      - {eval_time: 30m, alertname: FathomClientsLackAColumn, exp_alerts: []}
+
   - name: one server loses Redis, and another one only for a moment
     interval: 1m
     input_series:

@@ -51,6 +51,8 @@ type followed struct {
 	pointed atomic.Pointer[ref]
 	// follower is where the store's follower stood when it last caught up, or nil.
 	follower atomic.Pointer[caughtup.Standing]
+	// divertedAt is when the log last said that spares answer, or nil.
+	divertedAt atomic.Pointer[time.Time]
 
 	// taking is held while versions are loaded, which may take minutes.
 	taking sync.Mutex
@@ -156,7 +158,9 @@ func (f *followed) apply(ctx context.Context, w *wanted, now time.Time) error {
 	} else if _, was := u.next.refused[""]; was {
 		f.log.Info("the model store can be read again", "model", f.name, "place", f.store.location)
 	}
-	u.retain(u.others(ctx, w))
+	recent := u.others(ctx, w)
+	u.dropSpares(w.withdrawn)
+	u.retain(recent)
 	maps.DeleteFunc(u.next.refused, func(at string, _ refusal) bool { return !slices.Contains(u.asked, at) })
 	u.commit()
 	return ctx.Err()
@@ -245,14 +249,19 @@ func (u *update) serve(v *version, rollback bool) {
 		}
 		if is.left = ""; rollback {
 			is.left = old.at
+		} else if needsMore(v, old) {
+			u.addSpare(old)
 		}
 	}
 	is.current = v
 }
 
-// retain drops all versions but the current one, the labelled ones and the given ones.
+// retain drops all versions but the current one, the labelled ones, the spares and the given ones.
 func (u *update) retain(also []*version) {
 	used := append(slices.AppendSeq(also, maps.Values(u.next.labels)), u.next.current)
+	for _, s := range u.next.spares {
+		used = append(used, s.version)
+	}
 	for _, v := range u.next.loaded {
 		if !slices.Contains(used, v) {
 			u.dropped = append(u.dropped, v)

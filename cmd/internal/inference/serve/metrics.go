@@ -20,7 +20,7 @@ const (
 type metrics struct {
 	seconds                   *prometheus.HistogramVec
 	records, refused, changes *prometheus.CounterVec
-	failed, logged            *prometheus.CounterVec
+	failed, logged, diverted  *prometheus.CounterVec
 	step, stale, catalogStale *prometheus.GaugeVec
 }
 
@@ -37,30 +37,31 @@ func newMetrics(to prometheus.Registerer) *metrics {
 		refused:      prometheus.NewCounterVec(prometheus.CounterOpts(opts("refused_total", "Requests without scores: too many came, or their deadline passed.")), model),
 		failed:       prometheus.NewCounterVec(prometheus.CounterOpts(opts("errors_total", "Requests answered with an error, by the status of HTTP or gRPC.")), []string{"code"}),
 		logged:       prometheus.NewCounterVec(prometheus.CounterOpts(opts("logged_records_total", "Records of sampled requests: written to a file, or lost.")), []string{"outcome"}),
+		diverted:     prometheus.NewCounterVec(prometheus.CounterOpts(opts("diverted_total", "Requests that another version answered, because they lack a column that theirs needs.")), model),
 		changes:      prometheus.NewCounterVec(prometheus.CounterOpts(opts("model_changes_total", "Models loaded after the first one.")), model),
 		step:         prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("model_step", "Training step of the current version.")), model),
 		stale:        prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("model_stale", "1 while the model store cannot be read or a version that it asks for cannot be loaded, else 0.")), model),
 		catalogStale: prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("catalog_stale", "1 while the files of --catalog cannot be loaded, else 0.")), model),
 	}
 	if to != nil {
-		to.MustRegister(m.seconds, m.records, m.refused, m.failed, m.logged, m.changes, m.step, m.stale, m.catalogStale)
+		to.MustRegister(m.seconds, m.records, m.refused, m.failed, m.logged, m.diverted, m.changes, m.step, m.stale, m.catalogStale)
 	}
 	return m
 }
 
 // observer records the requests of one model in the metrics.
 type observer struct {
-	read, wait, score, write prometheus.Observer
-	records, refused         prometheus.Counter
-	model                    string
-	log                      *slog.Logger
-	logged                   atomic.Pointer[time.Time] // when a slow request was last logged; nil: never
+	read, wait, score, write   prometheus.Observer
+	records, refused, diverted prometheus.Counter
+	model                      string
+	log                        *slog.Logger
+	logged                     atomic.Pointer[time.Time] // when a slow request was last logged; nil: never
 }
 
 func (m *metrics) observer(model string, log *slog.Logger) *observer {
 	stage := func(name string) prometheus.Observer { return m.seconds.WithLabelValues(model, name) }
 	return &observer{read: stage("read"), wait: stage("wait"), score: stage("score"), write: stage("write"),
-		records: m.records.WithLabelValues(model), refused: m.refused.WithLabelValues(model), model: model, log: log}
+		records: m.records.WithLabelValues(model), refused: m.refused.WithLabelValues(model), diverted: m.diverted.WithLabelValues(model), model: model, log: log}
 }
 
 // done records a finished request.

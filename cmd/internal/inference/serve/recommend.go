@@ -83,25 +83,14 @@ func (l *listing) find(r *http.Request, h http.Header) (err error) {
 	if l.logs = l.requests.draws(id); l.logs {
 		l.answer.ID = cmp.Or(id, rand.Text())
 	}
-	if err := l.beginRetrieval(f, version); err != nil {
-		return err
-	}
-	t.note(l.request)
-	q := l.request
-	defer q.Close()
-	name(h, q.Model())
-	switch {
-	case !l.personal():
-	case q.Model().Data.Events != nil:
-		l.logUser, err = l.answer.readLogged(q, l.recommendRequest, f.events)
-	case l.User != nil || len(l.recommendRequest.Events) > 0:
-		err = engine.ErrNoEvents
-	default:
-		err = l.answer.readUser(l.exchange, q, l.Context, q)
-	}
+	q, err := f.begin(l.versionOf(f, version), version != "", func(q *engine.Request) error { return l.readRetrieval(q, f.events) })
 	if err != nil {
 		return err
 	}
+	defer q.Close()
+	l.request = q
+	t.note(q)
+	name(h, q.Model())
 	if l.Rank != nil {
 		query.Ranker = func(_ int, hits []engine.Hit) ([]engine.Hit, error) { return l.rank(r.Context(), hits, query.Output) }
 	}
@@ -125,20 +114,12 @@ func (l *listing) rank(ctx context.Context, hits []engine.Hit, output string) ([
 	if err != nil {
 		return nil, err
 	}
-	ranked, err := f.request(l.versionOf(f, l.Rank.Version))
+	ranked, err := f.begin(l.versionOf(f, l.Rank.Version), l.Rank.Version != "", l.readRanked)
 	if err != nil {
 		return nil, err
 	}
 	defer ranked.Close()
 	l.ranker = ranked.Model()
-	if l.logs {
-		ranked.Keep()
-		ranked.Sent().Request = l.answer.ID
-		ranked.Sent().Arm = l.arm
-	}
-	if err := cmp.Or(l.answer.readUser(l.exchange, ranked, l.Context, l.request), l.logUser.Describe(l.request.Model(), ranked)); err != nil {
-		return nil, err
-	}
 	hits, err = ranked.Rank(ctx, l.request.Catalog(), hits, engine.Query{K: len(hits), Output: output})
 	if l.logs && len(hits) > 0 {
 		l.keepNested(ranked)
@@ -155,13 +136,33 @@ func (l *listing) retriever(name string) (*followed, error) {
 	return l.model(name)
 }
 
-// beginRetrieval begins the request to a model with a catalog.
-func (l *listing) beginRetrieval(f *followed, version string) (err error) {
-	if l.request, err = f.request(l.versionOf(f, version)); err == nil && l.request.Catalog() == nil {
-		defer l.request.Close()
-		return cmp.Or(l.request.Model().Retrieves(), errors.New("the server has no items to recommend: start it with --catalog FILE"))
+// readRetrieval gives the request to a model with a catalog its user.
+func (l *listing) readRetrieval(q *engine.Request, live *intake.Intake) (err error) {
+	switch {
+	case q.Catalog() == nil:
+		err = cmp.Or(q.Model().Retrieves(), errors.New("the server has no items to recommend: start it with --catalog FILE"))
+	case !l.personal():
+	case q.Model().Data.Events != nil:
+		l.logUser, err = l.answer.readLogged(q, l.recommendRequest, live)
+	case l.User != nil || len(l.recommendRequest.Events) > 0:
+		err = engine.ErrNoEvents
+	default:
+		err = l.answer.readUser(l.exchange, q, l.Context, q)
 	}
 	return err
+}
+
+// readRanked gives the request to a ranker its user.
+func (l *listing) readRanked(ranked *engine.Request) error {
+	if l.logs {
+		ranked.Keep()
+		ranked.Sent().Request = l.answer.ID
+		ranked.Sent().Arm = l.arm
+	}
+	if err := l.answer.readUser(l.exchange, ranked, l.Context, l.request); err != nil {
+		return err
+	}
+	return l.logUser.Describe(l.request.Model(), ranked)
 }
 
 // versionOf returns the version of a model that the request has named, or else that of the user's arm.

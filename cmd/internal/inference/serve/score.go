@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"time"
 
+	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
-// decoder adds the records of a body to a request, and asks the completion for the columns that they lack. It may be called twice.
+// decoder adds the records of a body to a request, and asks the completion for the columns that they lack. It may be called several times.
 type decoder func(*engine.Request, *completion) error
 
 // score answers a request for scores in any protocol. Unless it fails, the caller closes the result.
@@ -24,14 +26,14 @@ func (s *Server) score(ctx context.Context, model, version string, decode decode
 	}
 	defer t.leave()
 	logs := s.requests.draws("")
-	q, err := s.decoded(f, version, logs, decode)
+	var q *engine.Request
+	if read := s.reading(f, logs, decode); version == "" && s.split.model == f {
+		q, err = s.inArm(logs, read)
+	} else {
+		q, err = f.begin(version, version != "", read)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if version == "" && s.split.model == f {
-		if q, err = s.inArm(q, logs, decode); err != nil {
-			return nil, err
-		}
 	}
 	t.note(q)
 	t.joinBatch(q.N)
@@ -68,34 +70,40 @@ func spans(s *engine.Stages, now time.Time) (read, wait, score, write time.Durat
 	return s.Read.Sub(s.Begun) - s.Queued, s.Taken.Sub(s.Read) + s.Queued, s.Scored.Sub(s.Taken), now.Sub(s.Scored)
 }
 
-// decoded returns a request to a version, with its records.
-func (s *Server) decoded(f *followed, version string, logs bool, decode decoder) (*engine.Request, error) {
-	q, err := f.request(version)
+// reading returns the function that gives a request to a version of a model its records.
+func (s *Server) reading(f *followed, logs bool, decode decoder) func(*engine.Request) error {
+	return func(q *engine.Request) error {
+		items := newCompletion(q, s.itemsOf.items())
+		var kept []int
+		if items != nil {
+			kept = append(kept, items.id)
+		}
+		if s.split.model == f {
+			kept = append(kept, q.Column([]byte(s.split.column)))
+		}
+		if logs {
+			q.Keep()
+		} else if kept != nil {
+			q.KeepOnly(kept)
+		}
+		return q.Read(f.events.Of, func() error { return decode(q, items) })
+	}
+}
+
+// inArm returns a request to the version that the split has for its user. The current version reads it first, to find the user.
+func (s *Server) inArm(logs bool, read func(*engine.Request) error) (*engine.Request, error) {
+	f := s.split.model
+	lacksColumn := false
+	q, err := f.begin("", true, func(q *engine.Request) error {
+		err := read(q)
+		if _, lacksColumn = errors.AsType[*dataset.AbsentError](err); lacksColumn {
+			return nil // the user's version may not need it
+		}
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
-	items := newCompletion(q, s.itemsOf.items())
-	var kept []int
-	if items != nil {
-		kept = append(kept, items.id)
-	}
-	if s.split.model == f {
-		kept = append(kept, q.Column([]byte(s.split.column)))
-	}
-	if logs {
-		q.Keep()
-	} else if kept != nil {
-		q.KeepOnly(kept)
-	}
-	if err := q.Read(f.events.Of, func() error { return decode(q, items) }); err != nil {
-		return nil, cmp.Or(err, q.Close())
-	}
-	return q, nil
-}
-
-// inArm returns a request to the version that the split has for the user of q. If that is another one, it closes q.
-func (s *Server) inArm(q *engine.Request, logs bool, decode decoder) (_ *engine.Request, err error) {
-	f := s.split.model
 	user := q.Sent().Text(q.Column([]byte(s.split.column)), 0)
 	if user == "" {
 		s.split.warned.Do(func() {
@@ -103,11 +111,11 @@ func (s *Server) inArm(q *engine.Request, logs bool, decode decoder) (_ *engine.
 		})
 	}
 	version := s.split.versionOf(cmp.Or(user, q.Sent().Request, rand.Text()))
-	if v, err := f.standing.Load().find(version); err != nil || v.model != q.Model() {
+	if v, err := f.standing.Load().find(version); err != nil || v.model != q.Model() || lacksColumn {
 		if err := q.Close(); err != nil {
 			return nil, err
 		}
-		if q, err = s.decoded(f, version, logs, decode); err != nil {
+		if q, err = f.begin(version, false, read); err != nil {
 			return nil, err
 		}
 	}

@@ -61,6 +61,8 @@ type standing struct {
 	current *version
 	loaded  []*version
 	labels  map[string]*version
+	// spares answer the requests that lack a column which the current version needs, the newest first.
+	spares []*spare
 	// history has the earlier current versions, the latest last.
 	history []ref
 	// left is the version that was rolled back in favor of the current one, if any.
@@ -84,7 +86,7 @@ type refusal struct {
 const historyMax = 50
 
 func (s *standing) clone() *standing {
-	return &standing{s.current, slices.Clone(s.loaded), maps.Clone(s.labels), slices.Clone(s.history), s.left, s.revived, maps.Clone(s.local), maps.Clone(s.refused)}
+	return &standing{s.current, slices.Clone(s.loaded), maps.Clone(s.labels), slices.Clone(s.spares), slices.Clone(s.history), s.left, s.revived, maps.Clone(s.local), maps.Clone(s.refused)}
 }
 
 // at returns the loaded version at a location, or nil. One with a damaged table cache does not count, so it is loaded again.
