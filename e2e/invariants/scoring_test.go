@@ -43,7 +43,14 @@ func goScores(t *testing.T, model string, records []map[string]any) (scores []fl
 		records[i] = maps.Clone(r)
 		records[i]["slot"] = when.In(time.FixedZone("", 7200))
 	}
-	predictions, err := openModel(t, model).Predict(t.Context(), records)
+	m := openModel(t, model)
+	predictions, err := m.Predict(t.Context(), records)
+	if err != nil && strings.Contains(err.Error(), "trained on times without a zone") { // a model that reads their hour refuses an offset
+		for _, r := range records {
+			r["slot"] = r["slot"].(time.Time).UTC()
+		}
+		predictions, err = m.Predict(t.Context(), records)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -114,6 +114,9 @@ func addValue(to *dataset.Values, column int, v reflect.Value) (err error) {
 		if x.Rounded() && (to.ReadsIDs(column) || to.Kind(column) == dataset.ExtraColumn) {
 			bad = errRounded
 		}
+		if typed := indirect(v); typed.IsValid() && typed.Type() == reflect.TypeFor[time.Time]() {
+			bad = to.CheckZone(column, typed.Interface().(time.Time))
+		}
 		err = cmp.Or(err, bad)
 		return x
 	}

@@ -85,6 +85,9 @@ func (e *Encoder) Observe(forms *spelling.Forms, f *schema.Field, a arrow.Array)
 		if a.NullN() == a.Len() || forms.Has(spelling.Text) {
 			return
 		}
+		if f.ReadsHourOrDay() && len(f.Forms) == 0 {
+			e.observeZones(forms, a)
+		}
 		id, text := a.DataType().ID(), cells.TextOf(a) != nil
 		if (f.Numeric || f.Part != "") && (text || isNumber(id)) {
 			e.observeTimes(forms, f, a)

@@ -58,6 +58,9 @@ func (e *Encoder) encodeAges(f *schema.Field, c *Column, rec arrow.Record) error
 // times returns those of a column. The slice is reused.
 func (e *Encoder) times(f *schema.Field, a arrow.Array) ([]float64, error) {
 	entries := cells.Entries(a)
+	if err := checkColumnZone(f, entries.DataType()); err != nil {
+		return nil, err
+	}
 	if at := cells.TextOf(entries); at != nil {
 		e.numbers = slices.Grow(e.numbers[:0], a.Len())[:a.Len()]
 		dictionary, _ := a.(*array.Dictionary)
@@ -93,6 +96,7 @@ func isNumber(id arrow.Type) bool {
 
 // TimeOfText returns the time in a row's text.
 func (e *Encoder) TimeOfText(row int, f *schema.Field, v []byte) float64 {
+	e.checkZone(row, f, v) // the normal form is in UTC
 	if v = e.Schema.Normal.Value(&e.text, v); len(v) == 0 {
 		return math.NaN()
 	}

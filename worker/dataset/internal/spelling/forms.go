@@ -34,6 +34,10 @@ const (
 	// Time stands for dates whose layout does not matter. Days is for numbers that IsDayNumber; a field that has some stores no forms.
 	Time, Days = "time", "days"
 
+	// Local says that a field which reads the hour or the day had times without a zone, and Zoned that it had times with one.
+	// Only Local is stored, and only without Zoned.
+	Local, Zoned = "local", "zoned"
+
 	// List says that the column had the type of a list.
 	List = "list"
 )
@@ -90,6 +94,9 @@ func (o *Observer) Observe(v []byte) (kind string) {
 // String returns the forms as they are stored, separated by commas. It is empty if they change nothing about how values
 // are read, as for ids and words.
 func (f Forms) String() string {
+	if f.Has(Zoned) {
+		f = slices.DeleteFunc(slices.Clone(f), func(form string) bool { return form == Local || form == Zoned })
+	}
 	if len(f) <= formsMax && !f.Has(Text) && !f.Has(Days) && slices.ContainsFunc(f, func(form string) bool { return form != Number && form != digits+"0" && form != List }) {
 		return strings.Join(f, ",")
 	}
