@@ -53,6 +53,9 @@ func TestABudgetFindsTheShapeOfTheDataAndKeepsIt(t *testing.T) {
 	if len(points) < 5 || len(p.Fields) != 2 || p.Fields[0].Name != "user" || p.Fields[0].Dimension > 3 || p.Score.Difference < -0.003 || 15*p.Bytes > points[0].Bytes {
 		t.Fatalf("it chooses %+v of %+v", p, points)
 	}
+	if small, whole := full.Metrics["test"].AUC, full.FullMetrics["test"].AUC; float64(small) != p.Score.Value || float64(whole) != points[0].Score.Value {
+		t.Errorf("the result has a test AUC of %v, and of %v for the full model; the frontier is %+v", small, whole, points)
+	}
 	// The removed columns are not needed for a score, and still decide which records are held out.
 	process.CLI(t, 0, "predict", "--model", first.Workdir, "--data", process.WriteFile(t, "new.csv", "user,item\nu1,i2\n"))
 	for _, number := range []int{1, full.Frontier.Chosen, len(points)} {

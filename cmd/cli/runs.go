@@ -48,7 +48,7 @@ file in $` + runs.DirEnv + ` (default ~/.local/share/fathom/runs).`,
 				row := []string{strconv.Itoa(i + 1), k.Ended.Local().Format("2006-01-02 15:04"), k.Result.Job}
 				for _, split := range []string{"valid", "test"} {
 					score := "-"
-					if q, ok := k.Result.Metrics[split]; ok {
+					if q, ok := k.Result.Delivered()[split]; ok {
 						score = q.Cell(metric)
 					}
 					row = append(row, score)

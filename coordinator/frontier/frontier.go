@@ -4,6 +4,7 @@
 package frontier
 
 import (
+	"encoding/json"
 	"math"
 	"slices"
 	"strings"
@@ -92,6 +93,8 @@ type Point struct {
 	Earlier *Candidate `json:"earlier,omitempty"`
 	// Score is only reported, and decides nothing.
 	Score Score `json:"score,omitzero"`
+	// Metrics has all metrics of a smaller model by held-out split, as `metrics` in result.json has them.
+	Metrics json.RawMessage `json:"metrics,omitempty"`
 }
 
 // Field is what a field of a model has kept. Fields that share a table each show all of it.
@@ -143,12 +146,16 @@ type Frontier struct {
 // briefFields bounds the fields that a brief frontier lists.
 const briefFields = 256
 
-// Brief returns the frontier with the fields of only the full and the chosen model, so that it fits into a job's status.
+// Brief returns the frontier with the fields of only the full and the chosen model, and with the metrics of only the chosen one,
+// so that it fits into a job's status.
 func (f Frontier) Brief() *Frontier {
 	f.Points = slices.Clone(f.Points)
 	for i := range f.Points {
 		if p := &f.Points[i]; i > 0 && i+1 != f.Chosen || f.Points[0].FieldCount > briefFields {
 			p.Fields = nil
+		}
+		if i+1 != f.Chosen {
+			f.Points[i].Metrics = nil
 		}
 	}
 	return &f

@@ -50,12 +50,12 @@ func (b brief) WriteSummary(w io.Writer) {
 func (r *Result) briefLines() []string {
 	lines := []string{fmt.Sprintf("%s: done in %s", r.Job, show.Seconds(r.WallSeconds))}
 	if len(r.Parts) > 0 {
-		lines = slices.Concat(lines, []string{""}, PartLines(r.Parts, briefParts))
+		lines = slices.Concat(lines, []string{""}, r.partLines(briefParts))
 	}
 	if compared := r.comparisonLines(); compared != nil && r.taskTables() == nil {
 		lines = append(lines, compared...)
 	} else if len(r.Parts) == 0 || len(r.Metrics) > 0 {
-		lines = slices.Concat(lines, []string{""}, r.measured().scoreLines())
+		lines = slices.Concat(lines, []string{""}, r.modelScoreLines())
 	}
 	if _, ok := r.teacherShare(); ok {
 		lines = append(lines, bestPossibleLine(r.TeacherAUC))

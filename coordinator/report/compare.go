@@ -55,10 +55,10 @@ func comparedScores(runs []*Run) [][]string {
 	rows := [][]string{{"run", "valid " + metric, "test " + metric, "valid log loss", "test log loss", "steps", "samples/s", "model"}}
 	for i, r := range runs {
 		row := []string{fmt.Sprintf("%d %s", i+1, r.Result.Job)}
-		for _, of := range []func(Quality) string{func(q Quality) string { return q.Cell(metric) }, func(q Quality) string { return fmt.Sprintf("%.4f", q.LogLoss) }} {
+		for _, of := range []func(Quality) string{func(q Quality) string { return q.Cell(metric) }, lossCell} {
 			for _, split := range []string{"valid", "test"} {
 				text := "-"
-				if q, ok := r.Result.Metrics[split]; ok {
+				if q, ok := r.Result.Delivered()[split]; ok {
 					text = of(q)
 				}
 				row = append(row, text)
@@ -67,6 +67,14 @@ func comparedScores(runs []*Run) [][]string {
 		rows = append(rows, append(row, show.Grouped(r.Result.Steps), show.Rate(r.Result.SamplesPerSecond), show.Clip(r.Result.ModelHash, 9)))
 	}
 	return rows
+}
+
+// lossCell writes the log loss. The lists of a recommender have none.
+func lossCell(q Quality) string {
+	if q.LogLoss == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%.4f", q.LogLoss)
 }
 
 // comparedSettings are the fields of the jobs that are not the same in all, with the value of each.

@@ -29,6 +29,8 @@ type Day struct {
 	Pending   bool     `json:"labels_pending,omitempty"`
 	// Split is where the scores are from: train, or without the gate a held-out split that the new model has scored.
 	Split string `json:"split,omitempty"`
+	// OfFullModel says that the scores are those of the trained model, of which a budget serves a smaller copy.
+	OfFullModel bool `json:"of_full_model,omitempty"`
 	// Link is the number of the link that has its files, and ScoredIn that of the link whose job has measured it.
 	Link     uint64 `json:"link"`
 	ScoredIn uint64 `json:"scored_in,omitempty"`
@@ -195,15 +197,21 @@ func dayRows(days []Day) [][]string {
 	return rows
 }
 
-// dayLegend explains the table.
-const dayLegend = "The scores are those of the served model, before it was trained on the day. The level is its calibration ratio, the mean prediction over the label rate."
+// dayLegend explains the table of the days.
+func dayLegend(days []Day) string {
+	model := "served model"
+	if slices.ContainsFunc(days, func(d Day) bool { return d.OfFullModel }) {
+		model = "full model, which the budget shrinks for serving"
+	}
+	return "The scores are those of the " + model + ", before it was trained on the day. The level is its calibration ratio, the mean prediction over the label rate."
+}
 
 // DayLines is the table of the newest days, with one line for each. It is empty without any.
 func DayLines(days []Day) []string {
 	if len(days) == 0 {
 		return nil
 	}
-	return append(show.Columns("lrrrrrll", dayRows(days)), dayLegend)
+	return append(show.Columns("lrrrrrll", dayRows(days)), dayLegend(days))
 }
 
 // NarrowDayLines is DayLines for about 80 columns. The days lose the parts of their paths that all share. Remarks stand below
@@ -231,7 +239,7 @@ func NarrowDayLines(days []Day) (lines []string) {
 			lines = append(lines, "  "+text.Line(remarks))
 		}
 	}
-	return append(lines, dayLegend)
+	return append(lines, dayLegend(days))
 }
 
 // shortenNames drops the name of the file and the leading folders, as far as all days have the same.

@@ -32,7 +32,7 @@ func newDaysSection(days []Day) *daysSection {
 	}
 	days = withNotesOnce(days)
 	rows := dayRows(days)
-	s := &daysSection{Plots: dayPlots(days), Heads: rows[0][:len(rows[0])-1], Legend: dayLegend}
+	s := &daysSection{Plots: dayPlots(days), Heads: rows[0][:len(rows[0])-1], Legend: dayLegend(days)}
 	shown := days[len(days)-len(rows[1:]):]
 	for i, row := range slices.Backward(rows[1:]) {
 		last := len(row) - 1

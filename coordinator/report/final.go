@@ -52,10 +52,13 @@ func (r *Result) ScoredAtEnd(split string, q Quality) {
 // finalHarm is the share by which the final stage may raise the loss without a warning.
 const finalHarm = 0.02
 
-// Measured returns the scores of the model that has not seen the held-out records, by split.
+// Measured returns the scores of the full model that has not seen the held-out records, by split.
 func (r *Result) Measured() map[string]Quality {
 	if r.FinalStage != nil {
 		return r.FinalStage.Before
+	}
+	if r.shrunk() {
+		return r.FullMetrics
 	}
 	return r.Metrics
 }
@@ -75,8 +78,11 @@ func (r *Result) stepsBefore() uint64 {
 	return r.Steps
 }
 
-// exported is the result as far as the model after the final stage was scored; nil if it was not.
+// exported has the scores of a budget's smaller model, or else of the model after the final stage. It is nil if neither was scored.
 func (r *Result) exported() *Result {
+	if r.shrunk() {
+		return &Result{Metrics: r.Metrics}
+	}
 	if r.FinalStage == nil || len(r.FinalStage.After) == 0 {
 		return nil
 	}
@@ -103,7 +109,7 @@ func (r *Result) finalLines() []string {
 		return nil
 	}
 	lines := append([]string{""}, show.Wrap(r.finalNote(), 80)...)
-	if after := r.exported(); after != nil {
+	if after := r.exported(); after != nil && !r.shrunk() { // a smaller model has its scores at the top
 		lines = append(lines, after.scoreLines()...)
 	}
 	return lines

@@ -53,7 +53,11 @@ func (r *Result) groupRows() (rows [][]string) {
 	if o := r.LoggedOrder; o != nil {
 		rows = append(rows, []string{o.Split + ", logged order", Figure(o.GAUC), Figure(o.NDCG)})
 	}
-	return append([][]string{{"within groups", eval.GAUC, fmt.Sprint(eval.NDCG, "@", eval.NDCGDepth)}}, rows...)
+	title := "within groups"
+	if r.shrunk() { // the records of a budget's search have no groups
+		title += ", " + FullModel
+	}
+	return append([][]string{{title, eval.GAUC, fmt.Sprint(eval.NDCG, "@", eval.NDCGDepth)}}, rows...)
 }
 
 // groupLines begins with an empty line, if there are any.

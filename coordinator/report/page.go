@@ -147,16 +147,7 @@ func newSection(run *Run) section {
 	if note := r.finalNote(); note != "" {
 		s.Notes = append(s.Notes, "The "+strings.TrimPrefix(note, "final stage: the ")+".")
 	}
-	if after := r.exported(); after != nil && s.Scores != nil {
-		row := after.scoreRows()[1]
-		row[0] += ", exported model"
-		s.Scores = append(s.Scores, row)
-	} else if after != nil {
-		for _, table := range after.taskTables() {
-			table[0][0] += ", exported model"
-			s.Tasks = append(s.Tasks, table)
-		}
-	}
+	s.addExported(r)
 	for _, p := range s.Curves {
 		p.ID = s.ID + "/" + p.ID
 	}
@@ -192,7 +183,10 @@ func newSection(run *Run) section {
 		s.Scores, s.Tasks, s.SimpleNotes = nil, c.tables(), append(c.notes(), "the curves are those of the towers alone")
 	}
 	if b := r.Budget; b != nil {
-		s.Small, s.SmallNotes = [][][]string{b.modelRows(r.Frontier == nil), b.tableRows()}, append(b.notes(), "All other scores on this page are those of the full model.")
+		s.Small, s.SmallNotes = [][][]string{b.modelRows(r.Frontier == nil), b.tableRows()}, b.notes()
+		if !r.shrunk() { // release 0.9 has kept the run
+			s.SmallNotes = append(s.SmallNotes, "All other scores on this page are those of the full model.")
+		}
 	}
 	if r.Frontier != nil {
 		s.addFrontier(r.Frontier)
@@ -236,7 +230,11 @@ func (r *Run) tiles() (all []tile) {
 	}
 	for _, split := range splitOrder {
 		if c := r.Result.Recommender; c != nil {
-			add(true, fmt.Sprint("recall@", c.K), "%.4f", c.Methods[0].Recall)
+			label := fmt.Sprint("recall@", c.K)
+			if c.Methods[0].Method == FullModel {
+				label += " of the " + FullModel
+			}
+			add(true, label, "%.4f", c.Methods[0].Recall)
 			break
 		}
 		q, ok := r.Result.Metrics[split]

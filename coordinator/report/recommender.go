@@ -16,7 +16,7 @@ import (
 type Recommender struct {
 	K      int `json:"k"`
 	Events int `json:"events"`
-	// Methods begin with Served.
+	// Methods begin with Served. If a budget exports a smaller model, FullModel follows, or comes first if only that was measured.
 	Methods []Lists   `json:"methods"`
 	Blend   []float32 `json:"blend"`
 	Span    *LogSpan  `json:"span,omitempty"`
@@ -62,7 +62,7 @@ type Lists struct {
 	Method string  `json:"method"`
 	Recall float64 `json:"recall"`
 	NDCG   float64 `json:"ndcg"`
-	// Coverage is the share of the catalog that is in any list.
+	// Coverage is the share of the catalog that is in any list. It is 0 for a budget's smaller model, which has only Recall and NDCG.
 	Coverage float64 `json:"coverage"`
 	// RecallOf has that of each kind of event that occurs.
 	RecallOf map[string]float64 `json:"recall_of"`
@@ -93,6 +93,9 @@ func (r *Recommender) rows() [][]string {
 	rows := [][]string{append([]string{"", fmt.Sprint("recall@", r.K), "ndcg", "coverage"}, kinds...)}
 	for _, m := range r.Methods {
 		row := []string{m.Method, fmt.Sprintf("%.4f", m.Recall), fmt.Sprintf("%.4f", m.NDCG), fmt.Sprintf("%.1f%%", 100*m.Coverage), "-", "-", "-"}
+		if m.Coverage == 0 {
+			row[3] = "-"
+		}
 		for i, kind := range kinds {
 			if recall, occurs := m.RecallOf[kind]; occurs {
 				row[4+i] = fmt.Sprintf("%.4f", recall)
@@ -139,6 +142,9 @@ func (r *Recommender) notes() (notes []string) {
 	}
 	if r.Events > 0 && slices.ContainsFunc(r.Methods, func(m Lists) bool { return m.Method == ServedLive }) {
 		notes = append(notes, "live lists are those of serve --events, without an update during the newest events")
+	}
+	if slices.ContainsFunc(r.Methods, func(m Lists) bool { return m.Method == FullModel }) {
+		notes = append(notes, "the budget exports a smaller model, and the scores of bare ids, live lists, towers and carts are those of the full one")
 	}
 	if c := r.Carts; c != nil {
 		notes = append(notes, fmt.Sprintf("each of %s carts is a part of a basket, and its list should have another item of it", show.Grouped(c.Events)))

@@ -32,7 +32,9 @@ type Result struct {
 	DataVersions []checkpoint.DataVersion `json:"data_versions,omitempty"`
 	// Metrics holds the last score of every split that was evaluated. FinalStage says of which model.
 	Metrics map[string]Quality `json:"metrics"`
-	Epochs  []Epoch            `json:"epochs"`
+	// FullMetrics has the scores of the trained model, if a serving budget exports a smaller one. Metrics are then the smaller model's.
+	FullMetrics map[string]Quality `json:"full_model_metrics,omitzero"`
+	Epochs      []Epoch            `json:"epochs"`
 	// KeptEpoch is the one whose model was kept, if the job has validations.
 	KeptEpoch uint64 `json:"kept_epoch,omitempty"`
 	// FinalStage is there if the model has trained on the held-out records. Compared, Importance and Calibration are then of
@@ -79,7 +81,7 @@ type Result struct {
 	Versions version.Info `json:"versions"`
 	// Search is there when the job searched for widths.
 	Search *search.Report `json:"search,omitempty"`
-	// Budget is there when the exported model has one. All other scores are those of the full model.
+	// Budget is there when the exported model has one.
 	Budget *Budget `json:"budget,omitempty"`
 	// Frontier has the other models that the search of the budget has found.
 	Frontier *frontier.Frontier `json:"frontier,omitempty"`
@@ -183,8 +185,12 @@ func New(s *proto.JobStatus) (*Result, error) {
 		}
 	}
 	if text := s.GetFrontier(); len(text) > 0 {
-		if err := json.Unmarshal(text, &r.Frontier); err != nil {
+		found := new(frontier.Frontier)
+		if err := json.Unmarshal(text, found); err != nil {
 			return nil, fmt.Errorf("frontier of job %s from the coordinator: %w", s.GetJob(), err)
+		}
+		if err := r.SetFrontier(found); err != nil {
+			return nil, err
 		}
 	}
 	for _, u := range s.GetUsage() {

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/eval"
@@ -131,7 +132,10 @@ func (r *Result) comparisonRows() [][]string {
 		}
 	}
 	if r.Linear == nil {
-		return append(rows[:2], rows[3])
+		rows = append(rows[:2], rows[3])
+	}
+	if r.shrunk() {
+		rows = slices.Insert(rows, 2, r.fullRow())
 	}
 	return rows
 }
@@ -142,8 +146,12 @@ func (r *Result) comparisonNotes() (notes []string) {
 		notes = append(notes, fmt.Sprintf("the linear baseline was trained on a sample of %s records", show.Grouped(r.Linear.Samples)))
 	}
 	for _, split := range splitOrder {
-		if c, ok := r.Compared[split]; ok && c.Samples < r.Metrics[split].Samples {
+		c, ok := r.Compared[split]
+		if ok && c.Samples < r.Measured()[split].Samples {
 			notes = append(notes, fmt.Sprintf("%s is compared on a sample of %s records", split, show.Grouped(c.Samples)))
+		}
+		if own := r.Metrics[split].Samples; ok && own < r.FullMetrics[split].Samples {
+			notes = append(notes, fmt.Sprintf("this model is scored on a sample of %s records of %s", show.Grouped(own), split))
 		}
 	}
 	return notes

@@ -19,12 +19,12 @@ var splitOrder = []string{"train", "valid", "test"}
 func (r *Result) WriteSummary(w io.Writer) {
 	var lines []string
 	lines = append(lines, fmt.Sprintf("%s: done in %s", r.Job, show.Seconds(r.WallSeconds)), "")
-	lines = append(lines, PartLines(r.Parts, partsShown)...)
+	lines = append(lines, r.partLines(partsShown)...)
 	if len(r.Parts) > 0 && len(r.Metrics) > 0 {
 		lines = append(lines, "")
 	}
 	if len(r.Parts) == 0 || len(r.Metrics) > 0 {
-		lines = slices.Concat(lines, r.measured().scoreLines(), r.groupLines())
+		lines = slices.Concat(lines, r.modelScoreLines(), r.groupLines())
 	}
 	if r.Stopped != "" && r.Recommender == nil {
 		lines = append(lines, fmt.Sprintf("stopped early after step %s: %s", show.Grouped(r.stepsBefore()), r.Stopped))

@@ -63,9 +63,9 @@ func (q Quality) Cell(column string) string {
 
 // Headline returns the metric of Quality.Headline.
 func (r *Result) Headline() (metric string) {
-	q, ok := r.Metrics["valid"]
+	q, ok := r.Delivered()["valid"]
 	if !ok {
-		q = r.Metrics["test"]
+		q = r.Delivered()["test"]
 	}
 	metric, _ = q.Headline()
 	return metric

@@ -70,6 +70,7 @@ func (e *EarlyExplanation) addTo(ctx context.Context, m *Model) bool {
 	}
 	r := m.Result
 	r.Importance, r.Linear, r.Compared = e.found.Importance, e.found.Linear, e.found.Compared
+	r.CompareExported()
 	r.LoggedOrder = e.found.LoggedOrder
 	r.Warnings = append(r.Warnings, e.found.Warnings...)
 	if r.Calibration != nil && e.found.Calibration != nil {

@@ -70,10 +70,14 @@ func (m *Model) Export(ctx context.Context, dir string, o budget.Options, full f
 	case m.Checkpoint == "":
 		err = fault.Input(fmt.Errorf("job %s has no checkpoint of its trained model, which a budget needs: train it with --budget", m.Result.Job))
 	default:
+		var found *frontier.Frontier
 		if o.Root = m.Job.Spec.Data.Root; o.Found == nil {
-			o.Found = func(f *frontier.Frontier) { m.Result.Frontier = f }
+			o.Found = func(f *frontier.Frontier) { found = f }
 		}
 		written, err = budget.Export(m.snapshot.Pin(ctx), m.Checkpoint, dir, o)
+		if err == nil && found != nil {
+			err = m.Result.SetFrontier(found)
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -169,6 +173,7 @@ func (m *Model) explainBy(ctx context.Context, a *export.Artifact) error {
 	trained.Spec.Data.Test, trained.Spec.Data.Synthetic = m.Job.Spec.Data.Test, m.Job.Spec.Data.Synthetic // the job of a trial lacks its test records
 	r := m.Result
 	ctx = m.snapshot.Pin(ctx)
+	defer r.CompareExported()
 	return cmp.Or(r.CountKept(ctx, m.Job, a, trained), explain.Add(ctx, r, m.Job, a, trained))
 }
 

@@ -81,6 +81,7 @@ func (f *file) enter(ctx context.Context, j *continuous.Judged) error {
 	for i := range days {
 		d := &days[i]
 		d.Link = j.Link.Number
+		d.OfFullModel = len(j.Status.GetFrontier()) > 0
 		if d.Quality != nil {
 			d.ScoredIn = d.Link
 		}

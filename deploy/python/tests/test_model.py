@@ -240,3 +240,9 @@ def test_weights_and_groups_are_no_features(clicks):
     for each in (model, updated, fathom.train(table, "clicked", settings=QUICK | {"data": {"weight": "w", "group": "user_id"}})):
         assert (each.spec["data"]["weight"], each.spec["data"]["group"], set(inputs(each.spec))) == ("w", "user_id", {"page", "price"})
         assert each.predict(table[["page", "price"]]).equals(each.predict(table))
+
+
+def test_a_budget_gives_the_metrics_of_the_small_model(clicks):
+    small = fathom.train(clicks, settings=QUICK, budget="50%")
+    for split in "valid", "test":
+        assert small.metrics[split]["auc"] == small.result["metrics"][split]["auc"] != small.result["full_model_metrics"][split]["auc"]

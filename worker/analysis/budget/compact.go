@@ -124,6 +124,7 @@ func (c *candidates) judgePoint(ctx context.Context, j *judge, p *frontier.Point
 	if tested, err = j.judge(ctx, p, measured.served, replaced{tables: measured.tables}, measured.dense); err != nil {
 		return on, nil, unscored(err)
 	}
+	metrics := map[string]report.Quality{j.valid.split: report.Measured(tested.Result)}
 	on, shown := j.test, measured
 	if c.judgesFinal() {
 		final, err := exported.rounded(ctx, p.Candidate, all, true)
@@ -143,7 +144,10 @@ func (c *candidates) judgePoint(ctx context.Context, j *judge, p *frontier.Point
 		}
 	}
 	p.Score = j.reported(on, tested)
-	return on, tested, nil
+	metrics[on.split] = report.Measured(tested.Result)
+	delete(metrics, "train")
+	p.Metrics, err = json.Marshal(metrics)
+	return on, tested, err
 }
 
 // rounded returns the model with some tables. final says that it has had its final stage.

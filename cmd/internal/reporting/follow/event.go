@@ -111,7 +111,11 @@ func (e Event) what() string {
 	case Model:
 		var lines []string
 		if r := e.Recommender; r != nil && r.Events > 0 && len(e.Days) == 0 {
-			lines = append(lines, fmt.Sprintf("%s: the newest events before they were trained on: recall@%d %.4f", e.Job, r.K, r.Methods[0].Recall))
+			line := fmt.Sprintf("%s: the newest events before they were trained on: recall@%d %.4f", e.Job, r.K, r.Methods[0].Recall)
+			if e.Budget != nil {
+				line += " (" + report.FullModel + ")"
+			}
+			lines = append(lines, line)
 		}
 		if e.Budget != nil {
 			lines = append(lines, fmt.Sprintf("%s: %s", e.Job, e.Budget))

@@ -88,11 +88,15 @@ class Model:
         """The scores by split, such as metrics["test"]["auc"]. Those of records that the final stage has trained on are from before it.
 
         For an event log, metrics["test"]["recall@10"] is that of the served lists on the held-out events, as in the report.
+        With a serving budget, they are the scores of the small model, and result["full_model_metrics"] has the full model's.
         """
         names = {"samples": "samples", "auc": "auc", "gauc": "gauc", "log_loss": "logloss"}  # as in result.json
         scores = [*self._manifest.get("measured_scores", []), *self._manifest["scores"]]
         by_split = {s["split"]: {names[key]: s[key] for key in s if key in names} | s.get("values", {}) for s in scores}
-        if (lists := self.result.get("recommender", {})).get("events"):
+        if "full_model_metrics" in self.result and self.result["model_hash"] == self.hash:  # the manifest has one split at most
+            for split, q in self.result["metrics"].items():
+                by_split[split] = {key: q[key] for key in names.values() if q.get(key) is not None} | q.get("values", {})
+        if (lists := self.result.get("recommender", {})).get("events") and lists["methods"][0]["method"] == "model":
             served, k = lists["methods"][0], lists["k"]
             by_split["test"] = {"samples": lists["events"], f"recall@{k}": served["recall"], f"ndcg@{k}": served["ndcg"]}
         return by_split
