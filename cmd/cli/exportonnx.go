@@ -11,7 +11,6 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/inference/onnx"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -58,8 +57,6 @@ type onnxResult struct {
 	Step      uint64      `json:"step"`
 	StateHash string      `json:"state_hash"`
 	Inputs    []onnxInput `json:"inputs"`
-	// Unreachable are the trained rows that no string of --values leads to.
-	Unreachable []onnx.Unreachable `json:"unreachable,omitempty"`
 }
 
 type onnxInput struct {
@@ -111,17 +108,11 @@ func valuesOf(ctx context.Context, d job.Data, files []string) (_ job.Data, err 
 func (a *app) tellONNX(output output, file string, m *artifact.Models, r *onnx.Result) error {
 	step := m.Members[0].Manifest.Step
 	if output == outputJSON {
-		out := onnxResult{File: file, Opset: r.Opset, FileBytes: r.Bytes, Step: step, StateHash: m.Hash, Unreachable: r.Unreachable}
+		out := onnxResult{File: file, Opset: r.Opset, FileBytes: r.Bytes, Step: step, StateHash: m.Hash}
 		for _, p := range r.Inputs {
 			out.Inputs = append(out.Inputs, onnxInput{string(p.Name), p.Type.String(), strings.Join(p.Dims, ",")})
 		}
 		return writeJSON(a.out, out)
-	}
-	for _, u := range r.Unreachable {
-		fmt.Fprintf(a.err, "warning: %s: the ONNX model cannot reach %s of %s trained rows\n", text.Line(strings.Join(u.Fields, ", ")), show.Grouped(u.Rows), show.Grouped(u.Of))
-	}
-	if len(r.Unreachable) > 0 {
-		fmt.Fprintln(a.err, "It treats their values as unknown. Give all training files to --values, including those of earlier days.")
 	}
 	fmt.Fprintf(a.out, "%s, step %d: %d inputs, opset %d, %s in %s\n", m.Name, step, len(r.Inputs), r.Opset, show.Bytes(r.Bytes), file)
 	return nil

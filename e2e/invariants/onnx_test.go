@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,13 +24,7 @@ import (
 const onnxTolerance = 1e-5
 
 // exported is what an ONNX export reports.
-type exported struct {
-	File        string
-	Unreachable []struct {
-		Fields []string
-		Rows   int
-	}
-}
+type exported struct{ File string }
 
 func exportONNX(t *testing.T, model string, args ...string) (e exported) {
 	t.Helper()
@@ -43,8 +38,8 @@ func onnxScores(t *testing.T, model string, records []map[string]any, args ...st
 	t.Helper()
 	e := exportONNX(t, model, args...)
 	text, err := os.ReadFile(e.File)
-	if err != nil || len(e.Unreachable) > 0 {
-		t.Fatalf("%v, rows out of reach: %+v", err, e.Unreachable)
+	if err != nil {
+		t.Fatal(err)
 	}
 	file, in := graphtest.Load(text, nil), map[string]graphtest.Tensor{}
 	for _, port := range file.Inputs {
@@ -114,8 +109,8 @@ func elements(value any, text bool, n int) (all []any) {
 	return append(all, slices.Repeat([]any{""}, n-len(all))...)
 }
 
-// TestONNXCountsTheRowsOutOfReach: the files of --values lack users and items that the model was trained on.
-func TestONNXCountsTheRowsOutOfReach(t *testing.T) {
+// TestONNXRefusesRowsOutOfReach: the files of --values lack users and items that the model was trained on.
+func TestONNXRefusesRowsOutOfReach(t *testing.T) {
 	t.Parallel()
 	const header = "user,item,age,clicked\n"
 	dir := t.TempDir()
@@ -130,15 +125,42 @@ func TestONNXCountsTheRowsOutOfReach(t *testing.T) {
 	}
 	job := process.WriteFile(t, "job.yaml", fmt.Sprintf(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: reach}, spec: {model: {name: fm},
   data: {format: csv, root: %q, train: [%s], label: clicked, fields: [{name: user}, {name: item}, {name: age, type: numeric, transform: bucket}]}}}`, dir, drawn.TrainFile))
-	for tables, want := range map[string]string{"per_field": "[{[user] 20} {[item] 2}]", "shared": "[{[user item] 22}]"} {
+	for tables, want := range map[string]string{"per_field": `20 of the \d+ trained rows of "user" and 2 of the \d+ trained rows of "item"`, "shared": `22 of the \d+ trained rows of "user, item"`} {
 		workdir := filepath.Join(dir, tables)
 		process.CLI(t, 0, "run", job, "--workdir", workdir, "--page", "off", "--set", "spec.embedding.tables="+tables)
 		model, values := filepath.Join(workdir, "artifact"), filepath.Join(dir, "some.csv")
-		if got := fmt.Sprint(exportONNX(t, model, "--values", values).Unreachable); got != want {
-			t.Errorf("tables %s: out of reach are %s, want %s", tables, got, want)
-		}
-		if _, warned := process.CLI(t, 0, "export", "--format", "onnx", "--model", model, "--values", values, "--out", filepath.Join(workdir, "onnx")); !strings.Contains(warned, "cannot reach 2") {
-			t.Errorf("tables %s: no warning in %q", tables, warned)
+		out := filepath.Join(workdir, "onnx")
+		_, said := process.CLI(t, 64, "export", "--format", "onnx", "--model", model, "--values", values, "--out", out)
+		if _, err := os.Stat(out); err == nil || !regexp.MustCompile(want).MatchString(said) {
+			t.Errorf("tables %s: the export says %q, and of its folder: %v", tables, said, err)
 		}
 	}
+}
+
+// TestONNXAcceptsRowsThatNeedNoString: a shared table also has the rows of positions, of crosses and of removed fields.
+func TestONNXAcceptsRowsThatNeedNoString(t *testing.T) {
+	t.Parallel()
+	day := func(name string, first int, item func(i int) int) string {
+		text := "user,item,slot,city,age,clicked\n"
+		for i := first; i < first+60; i++ {
+			text += fmt.Sprintf("u%d,i%d,s%d,c%d,%d,%d\n", i%6, item(i), i%4, i%7, i, i%2)
+		}
+		return process.WriteFile(t, name, text)
+	}
+	monday := day("monday.csv", 0, func(i int) int { return i % 5 })
+	tuesday := day("tuesday.csv", 60, func(i int) int { return i % 6 % 5 }) // the same values, in fewer combinations
+	run := func(file, fields string, flags ...string) string {
+		job := process.WriteFile(t, "job.yaml", fmt.Sprintf(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: reach}, spec: {
+  model: {name: fm}, embedding: {tables: shared}, gate: {enabled: false}, data: {format: csv, train: [%q], label: clicked, fields: [
+    {name: user}, {name: item}, {name: slot, scoring_value: s0}, {name: both, cross: [user, item]}%s]}}}`, file, fields))
+		workdir := filepath.Join(t.TempDir(), "run")
+		process.CLI(t, 0, append([]string{"run", job, "--workdir", workdir, "--page", "off"}, flags...)...)
+		return workdir
+	}
+	first := run(monday, ", {name: city}, {name: age, type: numeric, transform: bucket}")
+	exportONNX(t, first, "--values", tuesday)
+	second := run(tuesday, "", "--from", first)
+	exportONNX(t, second, "--values", monday, "--values", tuesday)
+	fewer := day("fewer.csv", 0, func(i int) int { return i % 4 })
+	process.CLI(t, 64, "export", "--format", "onnx", "--model", second, "--values", fewer, "--out", filepath.Join(second, "onnx"))
 }

@@ -40,7 +40,7 @@ def test_a_budget_keeps_what_the_final_stage_has_learned(fathom):
     full, small = (roc_auc_score(later.label, predictions(fathom, model, later)) for model in ("full", "run"))
     assert small > full - 0.003 > 0.75
 
-    fathom("export", "--model", "run", "--format", "onnx", "--values", "scored.csv", "--out", "onnx")
+    fathom("export", "--model", "run", "--format", "onnx", "--values", "log.csv", "--out", "onnx")
     assert "offer" in [one.name for one in ort.InferenceSession("onnx/model.onnx").get_inputs()]
 
     later[:3000].to_csv("next.csv", index=False)

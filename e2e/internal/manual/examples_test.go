@@ -121,6 +121,9 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 				t.Parallel()
 				dir := t.TempDir()
 				copyInto(t, dir, tutorial+"/.")
+				if name == "onnx.md" { // the export needs all values that the tutorial's model has trained on
+					copyInto(t, dir, filepath.Join(whole, "clicks.csv"))
+				}
 				checkOutputs(t, "docs/"+name, run(t, dir, examples(t, "docs/"+name)[0]))
 			})
 		}

@@ -11,21 +11,21 @@ import (
 	"github.com/fathom-train/fathom/worker/artifact"
 )
 
-// graphOf describes a single model, or the mean of an ensemble's members. The unreachable rows are those of the first.
-func graphOf(ctx context.Context, models *artifact.Models, o Options) (_ *graph.Graph, unreachable []Unreachable, err error) {
+// graphOf describes a single model, or the mean of an ensemble's members. All members have trained on the same values.
+func graphOf(ctx context.Context, models *artifact.Models, o Options) (*graph.Graph, error) {
 	mean := &graph.Graph{}
 	var sums []graph.Value
 	var outputs []graph.Port
 	for i, m := range models.Members {
 		b, err := newBuilder(ctx, m.Artifact, m.Job, o)
 		if err == nil && i == 0 {
-			unreachable, err = b.unreachable(o.Values)
+			err = b.checkReach(o.Values)
 		}
 		switch {
 		case err != nil:
-			return nil, nil, err
+			return nil, err
 		case len(models.Members) == 1:
-			return b.Graph, unreachable, nil
+			return b.Graph, nil
 		case i == 0:
 			mean.Inputs = b.Inputs
 			sums, outputs = include(mean, b.Graph, export.MemberDir(i)), b.Outputs
@@ -34,16 +34,16 @@ func graphOf(ctx context.Context, models *artifact.Models, o Options) (_ *graph.
 				sums[k] = mean.Do("Add", sums[k], v)
 			}
 		default:
-			return nil, nil, fmt.Errorf("%w: %s has other inputs than the first member: export the members one by one", ErrOptions, export.MemberDir(i))
+			return nil, fmt.Errorf("%w: %s has other inputs than the first member: export the members one by one", ErrOptions, export.MemberDir(i))
 		}
 	}
 	for k, o := range outputs {
 		mean.Output(string(o.Name), mean.Do("Div", sums[k], mean.Scalar(float32(len(models.Members)))), o.Type, o.Dims...)
 	}
 	if err := mean.Check(); err != nil {
-		return nil, nil, fmt.Errorf("%w: %w", ErrOptions, err)
+		return nil, fmt.Errorf("%w: %w", ErrOptions, err)
 	}
-	return mean, unreachable, nil
+	return mean, nil
 }
 
 // include moves a member's graph into g, and returns its outputs. All its values but the inputs get a prefix.

@@ -3,7 +3,6 @@ package onnx
 import (
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/graph"
@@ -105,21 +104,4 @@ func (b *builder) counted(keys []shard.Key, tables ...int) (map[shard.Key]bool, 
 		}
 	}
 	return known, nil
-}
-
-// unreachableCounts is unreachable for the statistics of fields whose inputs are texts.
-func (b *builder) unreachableCounts() (all []Unreachable, err error) {
-	for c, of := range b.plan.Counters {
-		field := of.Statistics[0].Field
-		if b.fields[field].Crossed() || of.Statistics[0].At > 0 {
-			continue
-		}
-		known, err := b.counted(slices.Sorted(slices.Values(append(b.inputKeys(field), embedding.TotalKey))), len(b.plan.Tables)+c)
-		if err != nil {
-			return nil, err
-		}
-		rows := int64(b.rowsOf(len(b.plan.Tables) + c))
-		all = append(all, Unreachable{Fields: []string{b.fields[field].Name}, Rows: rows - int64(len(known)), Of: rows})
-	}
-	return all, nil
 }

@@ -30,12 +30,8 @@ func TestTransformsAndCrosses(t *testing.T) {
 			d.Train, d.Test = nil, []string{filepath.Join(m.dir, "test.csv")}
 			for inputs, o := range map[string]Options{"_keys": {}, "_texts": {Values: &d}} {
 				dir := filepath.Join(m.dir, inputs)
-				r, err := Write(t.Context(), dir, artifact.Single(m.from, m.job), o)
-				if err != nil {
+				if _, err := Write(t.Context(), dir, artifact.Single(m.from, m.job), o); err != nil {
 					t.Fatal(err)
-				}
-				if len(r.Unreachable) > 0 {
-					t.Errorf("unreachable: %v", r.Unreachable)
 				}
 				m.compare(t, dir, name+inputs)
 			}

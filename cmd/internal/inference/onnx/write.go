@@ -49,8 +49,6 @@ type Result struct {
 	Opset  int
 	Inputs []graph.Port
 	Bytes  int64 // of all files
-	// Unreachable is empty if the model can reach all trained rows.
-	Unreachable []Unreachable
 }
 
 // Write writes the model to a directory, which must not exist and is there whole or not at all.
@@ -62,7 +60,7 @@ func write(ctx context.Context, dir string, models *artifact.Models, o Options, 
 	if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.Join(fmt.Errorf("%s: %w", dir, export.ErrExists), err)
 	}
-	g, unreachable, err := graphOf(ctx, models, o)
+	g, err := graphOf(ctx, models, o)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +77,7 @@ func write(ctx context.Context, dir string, models *artifact.Models, o Options, 
 			err = errors.Join(err, os.RemoveAll(temporary))
 		}
 	}()
-	r = &Result{Opset: g.Opset(), Inputs: g.Inputs, Unreachable: unreachable}
+	r = &Result{Opset: g.Opset(), Inputs: g.Inputs}
 	if g.Bytes() > to.inside && g.Outside(TensorsFile, to.large) {
 		if err := r.file(filepath.Join(temporary, TensorsFile), g.WriteOutside); err != nil {
 			return nil, err
