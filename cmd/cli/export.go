@@ -227,7 +227,7 @@ func (a *app) tellArtifact(output output, dir string, m *export.Manifest, found 
 		}{report.ArtifactOf(dir, m), b, found})
 	}
 	fmt.Fprintf(a.out, "%s, step %d: %s in %s\n", m.Name, m.Step, report.ArtifactOf(dir, m).Sizes(), dir)
-	for _, line := range report.SmallLines(b, found) {
+	for _, line := range report.SmallLines(b, found, report.FieldsInSummary) {
 		fmt.Fprintln(a.out, line)
 	}
 	return nil

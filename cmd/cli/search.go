@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"math"
 
 	"github.com/spf13/cobra"
 
@@ -55,7 +56,7 @@ func (a *app) explainSearch(ctx context.Context, path string) error {
 		return fault.Input(err)
 	}
 	if r.Frontier != nil || r.Budget != nil {
-		a.printLines(report.SmallLines(r.Budget, r.Frontier)[1:])
+		a.printLines(report.SmallLines(r.Budget, r.Frontier, math.MaxInt)[1:])
 		return nil
 	}
 	if r.Search == nil || r.Search.Best == nil {

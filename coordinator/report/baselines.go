@@ -70,7 +70,7 @@ func (r *Result) comparedNotes() (notes []string) {
 
 // smallLines end a summary with what a budget has made of the model, and with the comparison.
 func (r *Result) smallLines() []string {
-	return append(SmallLines(r.Budget, r.Frontier), r.baselineLines()...)
+	return append(SmallLines(r.Budget, r.Frontier, FieldsInSummary), r.baselineLines()...)
 }
 
 // baselineLines compare the model with those that --compare has trained.

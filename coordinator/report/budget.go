@@ -197,9 +197,9 @@ func (b *Budget) notes() (notes []string) {
 // Lines is the report for a terminal, after an empty line. The budget may be nil.
 func (b *Budget) Lines() []string { return b.lines(true) }
 
-// SmallLines show a budget and its frontier in a terminal, after an empty line. Either may be nil.
-func SmallLines(b *Budget, f *frontier.Frontier) []string {
-	return append(b.lines(f == nil), FrontierLines(f)...)
+// SmallLines show a budget and its frontier in a terminal, after an empty line. Either may be nil. fields bounds the listed fields.
+func SmallLines(b *Budget, f *frontier.Frontier, fields int) []string {
+	return append(b.lines(f == nil), frontierLines(f, fields)...)
 }
 
 func (b *Budget) lines(withSizes bool) []string {

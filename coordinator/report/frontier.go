@@ -11,16 +11,16 @@ import (
 	"github.com/fathom-train/fathom/proto/text/show"
 )
 
-// frontierFieldsShown is how many fields of the exported model a terminal gets.
-const frontierFieldsShown = 8
+// FieldsInSummary is how many fields of the exported model a summary lists.
+const FieldsInSummary = 8
 
-// FrontierLines show a frontier in a terminal, after an empty line. It may be nil.
-func FrontierLines(f *frontier.Frontier) (lines []string) {
+// frontierLines show a frontier, which may be nil, and its largest fields in a terminal, after an empty line.
+func frontierLines(f *frontier.Frontier, fields int) (lines []string) {
 	if f == nil {
 		return nil
 	}
 	if rows := keptRows(f, 24); len(rows) > 1 {
-		lines = append([]string{""}, show.Columns("lrrrr", rows[:min(len(rows), 1+frontierFieldsShown)])...)
+		lines = append([]string{""}, show.Columns("lrrrr", rows[:1+min(len(rows)-1, fields)])...)
 	}
 	lines = slices.Concat(lines, []string{""}, show.Columns("lrrrrrr", frontierRows(f)))
 	return append(lines, show.Wrap(frontierNote(f), 80)...)
