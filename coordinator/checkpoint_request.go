@@ -49,12 +49,16 @@ func (c *checkpoints) abandon(err error) {
 	c.attempt = nil
 }
 
-// Checkpoint makes a checkpoint of a job and answers when it exists.
+// Checkpoint makes a checkpoint of a job and answers when it exists. Without a pin, the job may be done, as long as the servers hold its model.
 func (c *control) Checkpoint(ctx context.Context, r *proto.CheckpointRequest) (*proto.CheckpointInfo, error) {
 	var result <-chan checkpointResult
+	late := false
 	l, e, err := c.lookAt(ctx, r.GetJob(), func(l *leader, e *entry) (err error) {
 		if err := mayControl(ctx, e); err != nil {
 			return err
+		}
+		if late = !r.GetPin() && l.holdsFinished(e); late {
+			return nil
 		}
 		if result, err = l.requestCheckpoint(e, r.GetPin()); err != nil {
 			return status.Error(codes.FailedPrecondition, err.Error())
@@ -63,6 +67,13 @@ func (c *control) Checkpoint(ctx context.Context, r *proto.CheckpointRequest) (*
 	})
 	if err != nil {
 		return nil, err
+	}
+	if late {
+		info, err := l.checkpointLate(ctx, e, "")
+		if err != nil {
+			return nil, status.Error(codes.Internal, err.Error())
+		}
+		return info, nil
 	}
 	ended := time.Tick(tick)
 	for {
@@ -110,9 +121,18 @@ func (l *leader) requestCheckpoint(e *entry, pin bool) (<-chan checkpointResult,
 	return result, nil
 }
 
+// holdsFinished reports whether a job is done, and a caller may have checkpointLate write its model. A follower does that itself.
+func (l *leader) holdsFinished(e *entry) bool {
+	r := l.run
+	if r == nil || r.entry != e || e.phase() != proto.Phase_PHASE_DONE {
+		return false
+	}
+	return r.job.Spec.Checkpoint.Dir != "" && !r.submitted.Follows && r.checkpoints.attempt == nil
+}
+
 // checkpointLate makes a full checkpoint of a job that is done, from the servers that still hold its
-// model, and returns its location. dir is where it goes if the job names no folder.
-func (l *leader) checkpointLate(ctx context.Context, e *entry, dir string) (string, error) {
+// model. dir is where it goes if the job names no folder.
+func (l *leader) checkpointLate(ctx context.Context, e *entry, dir string) (*proto.CheckpointInfo, error) {
 	result := make(chan checkpointResult, 1)
 	ordered, hash := false, ""
 	look := func(now time.Time) error {
@@ -136,17 +156,17 @@ func (l *leader) checkpointLate(ctx context.Context, e *entry, dir string) (stri
 	}
 	for {
 		if err := look(time.Now()); err != nil {
-			return "", err
+			return nil, err
 		}
 		select {
 		case a := <-result:
 			if a.err == nil && a.info.GetStateHash() != hash {
-				return "", fmt.Errorf("%w: their state has the hash %s, not %s", continuous.ErrNotHeld, a.info.GetStateHash(), hash)
+				return nil, fmt.Errorf("%w: their state has the hash %s, not %s", continuous.ErrNotHeld, a.info.GetStateHash(), hash)
 			}
-			return a.info.GetLocation(), a.err
+			return a.info, a.err
 		case <-time.After(tick):
 		case <-ctx.Done():
-			return "", ctx.Err()
+			return nil, ctx.Err()
 		}
 	}
 }

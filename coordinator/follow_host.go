@@ -74,7 +74,8 @@ func (h host) Checkpoint(ctx context.Context, number uint64, dir string) (string
 	h.l.mu.Lock()
 	e := h.entry(number)
 	h.l.mu.Unlock()
-	return h.l.checkpointLate(ctx, e, dir)
+	info, err := h.l.checkpointLate(ctx, e, dir)
+	return info.GetLocation(), err
 }
 
 func (h host) runners() (all []errand.Runner) {

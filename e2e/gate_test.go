@@ -191,11 +191,13 @@ func TestTheGateJudgesAWarmStart(t *testing.T) {
 	})
 	t.Run("a first model that has diverged", func(t *testing.T) {
 		t.Parallel()
-		diverged := train(t, 65, 1, impressions(1, 3000, nil), "--set", "spec.train.optimizer={name: sgd, learning_rate: 3000}")
+		diverged := train(t, 65, 1, impressions(1, 3000, nil), "--set", "spec.train.optimizer={name: sgd, learning_rate: 3000}", "--set", "spec.checkpoint.at_end=false")
 		if got := failedChecks(t, filepath.Join(diverged, "result.json")); !slices.Equal(got, []string{"model_log_loss"}) {
 			t.Errorf("failed: %q", got)
 		}
 		cli(t, 64, "predict", "--model", diverged, "--split", "test")
+		cli(t, 64, "run", job, "--from", diverged)
+		cli(t, 0, "export", "--checkpoint", diverged+"/checkpoints", "--out", diverged+"/artifact")
 	})
 	t.Run("more epochs on the first file", func(t *testing.T) {
 		t.Parallel()

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -21,14 +22,27 @@ type Checkpoints struct {
 func checkpointsOf(s *proto.JobStatus) *Checkpoints {
 	r := Checkpoints{Error: s.GetCheckpointError()}
 	if all := s.GetCheckpoints(); len(all) > 0 {
-		c := all[len(all)-1]
-		r.Newest = &Checkpoint{Location: c.GetLocation(), Step: c.GetStep(), Created: time.Unix(0, c.GetCreatedUnixNano()).UTC(),
-			Bytes: int64(c.GetBytes()), StateHash: c.GetStateHash()}
+		r.Newest = checkpointOf(all[len(all)-1])
 	}
 	if r == (Checkpoints{}) {
 		return nil
 	}
 	return &r
+}
+
+func checkpointOf(c *proto.CheckpointInfo) *Checkpoint {
+	return &Checkpoint{Location: c.GetLocation(), Step: c.GetStep(), Created: time.Unix(0, c.GetCreatedUnixNano()).UTC(),
+		Bytes: int64(c.GetBytes()), StateHash: c.GetStateHash()}
+}
+
+// AddCheckpoint adds a checkpoint that was requested after the job had ended, or the reason why there is none.
+func (r *Result) AddCheckpoint(c *proto.CheckpointInfo, failure error) {
+	if failure == nil {
+		r.Checkpoints = &Checkpoints{Newest: checkpointOf(c)}
+		return
+	}
+	r.Checkpoints = cmp.Or(r.Checkpoints, &Checkpoints{})
+	r.Checkpoints.Error = failure.Error()
 }
 
 // Trouble says that checkpoints cannot be written, and what is left if the servers are

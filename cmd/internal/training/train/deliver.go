@@ -59,7 +59,11 @@ func (s *Session) finish(ctx context.Context, last *proto.JobStatus, folder stri
 	return m, nil
 }
 
+// judge adds the verdict. A model that is held back gets a checkpoint, unless its job has left one.
 func (s *Session) judge(ctx context.Context, m *finish.Model) error {
 	err := s.persist(ctx, m.Job, func() error { return m.Judge(ctx) })
+	if err == nil && s.HoldsBack(m) && m.Checkpoint == "" { // the servers' data are about to be deleted
+		m.Result.AddCheckpoint(s.Control.Checkpoint(ctx, &proto.CheckpointRequest{Job: m.Result.Job}))
+	}
 	return cmp.Or(context.Cause(ctx), err)
 }
