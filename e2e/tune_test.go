@@ -146,7 +146,12 @@ func TestTuningSurvivesFailedTrialsAndTooLittleTime(t *testing.T) {
 	if _, said := cli(t, 64, "run", writeTunedJob(t), "--from", dir); !strings.Contains(said, "no best model yet") {
 		t.Errorf("a warm start from an unfinished tuning says: %s", said)
 	}
-	r := tune(t, dir, "--resume", "--trials", "3", "--ensemble", "1")
+	// At that rate, the bias of lr and fm is useless too, so the best model is held back.
+	out, _ := cli(t, 65, "tune", "--workdir", dir, "-o", "json", "--resume", "--trials", "3", "--ensemble", "1")
+	var r tuned
+	if err := json.Unmarshal([]byte(out), &r); err != nil {
+		t.Fatal(err)
+	}
 	if r.Trials[0].Outcome != "failed" || r.Trials[1].Outcome != "done" || r.Best.ModelHash == "" || r.Ensemble.ModelHash != "" {
 		t.Errorf("trials %+v, best %+v, ensemble %+v", r.Trials, r.Best, r.Ensemble)
 	}
@@ -181,5 +186,26 @@ func TestATuningRefusesOtherRecordsAndGivesAWarmStart(t *testing.T) {
 	}
 	if _, said := cli(t, 0, "run", filepath.Join(dir, "best.yaml"), "--from", dir, "--verbose", "--workdir", t.TempDir()); !strings.Contains(said, r.Best.ModelHash) {
 		t.Errorf("the warm start does not name the best model %s: %s", r.Best.ModelHash, said)
+	}
+}
+
+// TestATuningDeliversNoModelThatLosesToAConstant: the test records contradict all others.
+func TestATuningDeliversNoModelThatLosesToAConstant(t *testing.T) {
+	t.Parallel()
+	taste := func(sign float64) func(item, city int) float64 {
+		return func(_, city int) float64 { return sign * float64(6*(city%2)-3) }
+	}
+	job := writeFile(t, "job.yaml", fmt.Sprintf(tunedJob, clicks(t, 1, 1000, taste(1)), clicks(t, 2, 300, taste(1)), clicks(t, 3, 600, taste(-1))))
+	dir := filepath.Join(t.TempDir(), "tuned")
+	if _, said := cli(t, 65, "tune", job, "--workdir", dir, "--trials", "3", "--page", "off"); !strings.Contains(said, "that of a constant prediction") {
+		t.Error(said)
+	}
+	for name, wanted := range map[string]bool{"report.html": true, "candidate/manifest.json": true, "artifact": false, "ensemble": false} {
+		if _, err := os.Stat(filepath.Join(dir, name)); (err == nil) != wanted {
+			t.Errorf("%s is wanted: %t, but: %v", name, wanted, err)
+		}
+	}
+	if _, said := cli(t, 64, "predict", "--model", dir, "--split", "test"); !strings.Contains(said, "has failed the publishing gate") {
+		t.Error(said)
 	}
 }

@@ -16,10 +16,15 @@ func gateFailure(reasons []string) error {
 
 // heldBackError is the gateFailure of a local run. It says where the model is, and how to accept it.
 func heldBackError(m *finish.Model) error {
-	err := gateFailure(m.Result.Gate.Reasons())
+	reasons := m.Result.Gate.Reasons()
 	if m.Result.Artifact == nil {
-		return fmt.Errorf("the model is held back; to accept it, run again with --fail-on-gate=false\n%w", err)
+		return fmt.Errorf("the model is held back; to accept it, run again with --fail-on-gate=false\n%w", gateFailure(reasons))
 	}
+	return heldBackIn(m.Artifact, m.Destination, reasons)
+}
+
+// heldBackIn is the gateFailure of a model that lies in the directory candidate instead of destination.
+func heldBackIn(candidate, destination string, reasons []string) error {
 	return fmt.Errorf("the model is held back in %s; to accept it, move it to %s\n%w",
-		text.Line(shownPath(m.Artifact)), text.Line(shownPath(m.Destination)), err)
+		text.Line(shownPath(candidate)), text.Line(shownPath(destination)), gateFailure(reasons))
 }

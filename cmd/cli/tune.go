@@ -192,7 +192,10 @@ func (a *app) tune(cmd *cobra.Command, args []string, f *tuneFlags) (err error) 
 		}
 		return err
 	}
-	return a.printResult(f.output, r)
+	if err := a.printResult(f.output, r); err != nil || !r.Gate.Failed() {
+		return err
+	}
+	return heldBackIn(r.Best.Artifact, filepath.Join(t.Dir, train.ArtifactDir), r.Gate.Reasons())
 }
 
 // placeTrials decides whether the trials run on a cluster that exists, and where their checkpoints go.

@@ -69,6 +69,8 @@ func Resolve(ctx context.Context, location string) (Resolved, error) {
 		none = fmt.Errorf("%s: %w: the follower has no model yet, or publishes to another model store: name the one of its --publish", location, export.ErrNone)
 	case has(export.ChangesName):
 		none = fmt.Errorf("%s has the changes from one model to the next, not a model: apply them first: %w", location, export.ErrNone)
+	case has(TuningFile) && failedGate(ctx, location):
+		none = fmt.Errorf("%s: the best model of the tuning there has failed the publishing gate; to accept it, move %s to %s there", location, CandidateDir, ModelDir)
 	case has(TuningFile):
 		none = fmt.Errorf("%s: the tuning there has no best model yet: finish it with fathom tune --resume", location)
 	case has(JobFile):
@@ -89,12 +91,17 @@ func resolveDirect(ctx context.Context, location string) (r Resolved, err error)
 // errHeldBack is why a run that is done has no model to score with or to continue from.
 var errHeldBack = errors.New("the model of the run there has failed the publishing gate")
 
-// notExported says why the working directory of a run does not stand for an artifact.
-func notExported(ctx context.Context, dir string) error {
+// failedGate reports whether the result in a working directory has a verdict against its model.
+func failedGate(ctx context.Context, dir string) bool {
 	var result struct {
 		Gate *struct{ Passed bool }
 	}
-	if json.Unmarshal(readMarker(ctx, dir, ResultFile), &result) == nil && result.Gate != nil && !result.Gate.Passed {
+	return json.Unmarshal(readMarker(ctx, dir, ResultFile), &result) == nil && result.Gate != nil && !result.Gate.Passed
+}
+
+// notExported says why the working directory of a run does not stand for an artifact.
+func notExported(ctx context.Context, dir string) error {
+	if failedGate(ctx, dir) {
 		return fmt.Errorf("%s: %w, as its report explains: name an earlier run; to accept the model, move %s to %s there, or write that with fathom export --checkpoint",
 			dir, errHeldBack, CandidateDir, ModelDir)
 	}

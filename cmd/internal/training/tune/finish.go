@@ -33,10 +33,11 @@ type Result struct {
 	BestJob  string `json:"best_job"`
 	Best     Model  `json:"best"`
 	Ensemble *Model `json:"ensemble,omitempty"`
-	// Artifact is the directory of the ensemble if there is one, and else of the best model.
-	Artifact    string   `json:"artifact"`
-	Notes       []string `json:"notes,omitempty"`
-	WallSeconds float64  `json:"wall_seconds"`
+	// Artifact is the directory of the ensemble if there is one, and else of the best model. It is empty if that has failed the Gate.
+	Artifact    string          `json:"artifact"`
+	Gate        *report.Verdict `json:"gate,omitempty"`
+	Notes       []string        `json:"notes,omitempty"`
+	WallSeconds float64         `json:"wall_seconds"`
 	// CPUSeconds is by role, of the command and its local cluster since the tuning began or was resumed.
 	CPUSeconds map[string]float64 `json:"cpu_seconds,omitempty"`
 
@@ -76,21 +77,33 @@ func (t *Tuner) Finish(ctx context.Context) (*Result, error) {
 	if err := t.writeJob(r.BestJob, best); err != nil {
 		return nil, err
 	}
-	for _, name := range []string{train.ArtifactDir, ensembleDir, report.PageFile} {
+	for _, name := range []string{train.ArtifactDir, artifact.CandidateDir, ensembleDir, report.PageFile} {
 		if err := os.RemoveAll(filepath.Join(t.Dir, name)); err != nil {
 			return nil, err
 		}
-	}
-	if err := export.Link(t.artifactOf(best), r.Artifact); err != nil {
-		return nil, err
 	}
 	if next := t.propose(); next != nil && next.Baseline {
 		r.Notes = append(r.Notes, "The time was too short to try both lr and fm.")
 	}
 	if t.unreadable != nil {
 		r.Notes = append(r.Notes, fmt.Sprintf("There is no ensemble and no test score, because this machine cannot read the data: %v", t.unreadable))
-	} else if err := t.scoreModels(ctx, r, best); err != nil {
+	} else if _, _, err := t.evaluateTrials(ctx, []*Trial{best}, t.testSplits(), &r.Best); err != nil {
 		return nil, err
+	}
+	var err error
+	if r.Gate, err = t.judge(&r.Best, best); err != nil {
+		return nil, err
+	}
+	if err := t.deliver(r, best); err != nil {
+		return nil, err
+	}
+	if t.unreadable == nil && !r.Gate.Failed() {
+		if err := t.addEnsemble(ctx, r, best); err != nil {
+			return nil, err
+		}
+	}
+	if r.Best.Before != nil {
+		r.Notes = append(r.Notes, finalNote(t.base))
 	}
 	if err := t.report(ctx, r, best); err != nil {
 		r.Notes = append(r.Notes, fmt.Sprintf("The best trial has no report: %v", err))
@@ -125,6 +138,7 @@ func (t *Tuner) report(ctx context.Context, r *Result, best *Trial) error {
 	if err != nil {
 		return err
 	}
+	m.Result.Gate = r.Gate
 	m.Job, m.Result.Artifact = t.base, report.ArtifactOf(r.Best.Artifact, manifest)
 	if m.Explainable() {
 		m.Unexplained(m.ExplainWith(ctx, t.measuredOf(best)))
@@ -144,14 +158,18 @@ func (t *Tuner) writeJob(path string, best *Trial) error {
 	})
 }
 
-// scoreModels adds the ensemble, if it is better than the best trial, and the test scores.
-func (t *Tuner) scoreModels(ctx context.Context, r *Result, best *Trial) error {
+// testSplits names the test split, if the job has one.
+func (t *Tuner) testSplits() []string {
+	if d := t.base.Spec.Data; len(d.Test) > 0 || d.Holdout.Tests() || d.Synthetic != nil && d.Synthetic.TestRows > 0 {
+		return []string{"test"}
+	}
+	return nil
+}
+
+// addEnsemble writes the ensemble, if it is better than the best trial and passes the publishing gate.
+func (t *Tuner) addEnsemble(ctx context.Context, r *Result, best *Trial) error {
 	if err := t.scoreCandidates(ctx); err != nil {
 		return err
-	}
-	var test []string
-	if d := t.base.Spec.Data; len(d.Test) > 0 || d.Holdout.Tests() || d.Synthetic != nil && d.Synthetic.TestRows > 0 {
-		test = []string{"test"}
 	}
 	members := t.scoring.choose(t.candidatesKept(), t.Members, t.value)
 	if len(members) > 1 {
@@ -162,10 +180,14 @@ func (t *Tuner) scoreModels(ctx context.Context, r *Result, best *Trial) error {
 			m.Trials, dirs = append(m.Trials, member.Number), append(dirs, t.artifactOf(member))
 		}
 		var err error
-		if e.Scores, e.MeasuredScores, err = t.evaluateTrials(ctx, members, slices.Concat([]string{"valid"}, test), m); err != nil {
+		if e.Scores, e.MeasuredScores, err = t.evaluateTrials(ctx, members, slices.Concat([]string{"valid"}, t.testSplits()), m); err != nil {
 			return err
 		}
-		if t.value(m.Metrics["valid"]) > t.value(*best.Valid) {
+		verdict, err := t.judge(m, best)
+		if err != nil {
+			return err
+		}
+		if t.value(m.Metrics["valid"]) > t.value(*best.Valid) && !verdict.Failed() {
 			if err := export.WriteEnsemble(m.Artifact, e, dirs); err != nil {
 				return err
 			}
@@ -177,11 +199,7 @@ func (t *Tuner) scoreModels(ctx context.Context, r *Result, best *Trial) error {
 	} else if r.Ensemble == nil && t.Members > 1 {
 		r.Notes = append(r.Notes, "No ensemble was better than the best trial on the validation split.")
 	}
-	_, _, err := t.evaluateTrials(ctx, []*Trial{best}, test, &r.Best)
-	if r.Best.Before != nil {
-		r.Notes = append(r.Notes, finalNote(t.base))
-	}
-	return err
+	return nil
 }
 
 func finalNote(j *job.Job) string {

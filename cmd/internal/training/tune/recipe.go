@@ -11,6 +11,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
 )
 
 const seedPath = "spec.train.seed"
@@ -91,6 +92,8 @@ type Counts struct {
 	Values      map[string]int64   `json:"values,omitempty"`
 	Rare        map[string][]int64 `json:"rare,omitempty"`
 	Occurrences map[string][]int64 `json:"occurrences,omitempty"`
+	// Splits have the shares of positives, which the publishing gate needs.
+	Splits []*proto.SplitInfo `json:"splits,omitempty"`
 }
 
 // resolve returns the changed job with the values that a coordinator would give it.

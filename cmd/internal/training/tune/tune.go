@@ -335,6 +335,7 @@ func (t *Tuner) count(s *proto.JobStatus) error {
 		}
 		now := Counts{Rows: int64(split.GetRows()), Merged: int64(split.GetMerged()), Positives: split.GetPositives(), Parts: len(s.GetParts()), Values: map[string]int64{}, Rare: map[string][]int64{}}
 		now.Occurrences = map[string][]int64{}
+		now.Splits = s.GetSplits()
 		for _, f := range s.GetFields() {
 			now.Values[f.GetName()] = int64(f.GetValues())
 			now.Rare[f.GetName()] = f.GetRare()

@@ -45,7 +45,8 @@ def execute(folder: Folder, recipe: Recipe, progress: bool, **options: Any) -> F
     except BaseException as error:
         folder.keep()
         if isinstance(error, FathomError) and error.code == EXIT_GATE:
-            error.add_note(f"The report is {directory / REPORT}. With fail_on_gate=False, the call returns such a model.")
+            accepting = " With fail_on_gate=False, the call returns such a model." if recipe.command == "run" else ""
+            error.add_note(f"The report is {directory / REPORT}.{accepting}")
         else:
             error.add_note(f"To continue, call fathom.resume({str(folder.path)!r}). Otherwise delete that directory.")
         raise
