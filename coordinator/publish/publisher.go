@@ -121,8 +121,6 @@ func unjudged(j *job.Job, v *report.Verdict, failure error) string {
 		return "it has failed, and --force-publish overrules it: " + failure.Error()
 	case j.Spec.From != nil: // it is compared with the model that it continues
 		return ""
-	case j.Spec.Data.Events != nil:
-		return "it checks only the lists of a recommender that is trained from scratch"
 	case v == nil:
 		return "the store had no intact model when the gate ran"
 	}

@@ -74,6 +74,7 @@ type Lists struct {
 const (
 	Served, ServedByID, TowersAlone, OwnHistory = "model", "model, bare id", "towers alone", "own history"
 	Repeat, FirstTime, NewUser                  = "repeat", "first time", "new user"
+	RecentPopularity                            = "recent popularity"
 	// These two count the events of all users as they come.
 	ServedLive, LivePopularity = "model, live", "live popularity"
 )

@@ -184,6 +184,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	r := &record{Format: recordFormat, Verdict: e.verdict, Files: all[max(0, len(all)-window):], AUC: e.history.modelAUC, HeldOut: e.history.heldOut}
 	r.Matured, r.Shift = e.matured, e.shift
 	r.Fit = e.taskFit
+	r.Recall = c.referenceRecall(before.Recall)
 	if r.Shift.Time > 0 { // the change may go on, or be over
 		r.Shift.After = r.reference(e.Job.Spec.Data.LabelDelay.Waits()).meanLabel(r.Shift.Time)
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// retrains reports whether a model from scratch is compared with the one that it replaces. That of an event log has the check of its lists.
+// retrains reports whether a model from scratch is compared with the one that it replaces.
 func (c Candidate) retrains() bool {
-	return c.Replaces != "" && c.Job.Spec.From == nil && c.Job.Spec.Data.Events == nil
+	return c.Replaces != "" && c.Job.Spec.From == nil
 }
 
 // compareRetrained checks a model from scratch against the one that it replaces.
@@ -24,6 +24,9 @@ func (e *examination) compareRetrained(ctx context.Context) error {
 		return err
 	}
 	before = cmp.Or(before, &record{})
+	if e.log.job != nil {
+		return e.compareRecommenders(ctx, before)
+	}
 	reported, err := reportedAUC(ctx, e.Replaces)
 	if err != nil {
 		return err

@@ -68,7 +68,7 @@ func (t *Trial) Fit(ctx context.Context, towers Towers) (*report.Recommender, er
 	add := func(name string, list method) { r.Methods = append(r.Methods, t.measure(name, h.all, list)) }
 	add(report.Served, f.served)
 	add(report.TowersAlone, by(personal(Weights{Cosine: 1})))
-	t.addCounter(r, "recent popularity", h.all)
+	t.addCounter(r, report.RecentPopularity, h.all)
 	add("neighbors", by(personal(Weights{Neighbors: 1})))
 	if slices.ContainsFunc(h.all, func(q question) bool { return q.kind == report.Repeat }) {
 		add(report.OwnHistory, func(q *question) []nearest.Hit { return q.own })
