@@ -195,3 +195,26 @@ func TestAFollowerLearnsTheHeldOutRecordsOfEachFile(t *testing.T) {
 		t.Errorf("after the second file, later records have an AUC of %v", got)
 	}
 }
+
+func TestValidationFilesThatAWarmStartTrainsOnGiveNoScore(t *testing.T) {
+	t.Parallel()
+	day := func(n int) string {
+		return writeFile(t, "day.csv", "label,user,item,price\n"+impressions(n, 1000, nil))
+	}
+	valid := day(2)
+	job := writeFile(t, "job.yaml", fmt.Sprintf(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: clicks}, spec: {
+  data: {format: csv, train: [%s], valid: [%s], fields: [{name: user}, {name: item}]}, model: {name: lr}, train: {epochs: 1}, gate: {enabled: false}}}`, day(1), valid))
+	var from []string
+	for i, file := range []string{day(1), valid, day(3)} {
+		workdir := filepath.Join(t.TempDir(), "run")
+		cli(t, 0, append([]string{"run", job, "--workdir", workdir, "--page", "off", "--set", "spec.data.train=[" + file + "]"}, from...)...)
+		result, err := report.Read(t.Context(), filepath.Join(workdir, "result.json"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, scored := result.Metrics["valid"]; scored != (i == 0) {
+			t.Errorf("run %d has the metrics %+v", i+1, result.Metrics)
+		}
+		from = []string{"--from", workdir}
+	}
+}

@@ -101,7 +101,7 @@ func (s *assignment) readMarks(ctx context.Context, j *job.Job) (m marks, err er
 	return m, err
 }
 
-// describeMarks adds to a report which held-out splits an earlier model has trained on, and how a later job can tell the same.
+// describeMarks adds to a report which held-out splits an earlier model has trained on or this one will, and how a later job can tell the same.
 func (s *assignment) describeMarks(ctx context.Context, r *proto.DataReport, j *job.Job) error {
 	m, err := s.readMarks(ctx, j)
 	if err != nil {
@@ -113,6 +113,11 @@ func (s *assignment) describeMarks(ctx context.Context, r *proto.DataReport, j *
 		if info.Seen = len(m.Found[info.Split]) > 0; info.Seen {
 			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
 				"the earlier model has trained on records of the %s split in its final stage, so this job does not score it: hold out newer records", info.Split)})
+		} else if info.Split == "valid" && s.data.ValidationIsLearned(j) {
+			info.Seen = true
+			r.Notices = slices.DeleteFunc(r.Notices, func(n *proto.Notice) bool { return n.GetSplit() == "valid" }) // they are about its score
+			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split,
+				Text: "this job or an earlier one trains on records of the validation files, so they are not scored: hold out newer records"})
 		} else if share := s.data.LearnedShare(info.Split, j.Spec.Data.Learned); share > 0 {
 			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
 				"the earlier model has trained on about %.0f%% of the records of the %s split, so its scores are too good: hold out newer records", 100*share, info.Split)})

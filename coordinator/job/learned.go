@@ -13,7 +13,8 @@ import (
 // so yesterday's stay as sharp as they were. But a mark is lost when the records are reordered or mixed with others.
 //
 // A sample (worker/dataset/learned.go) has single records of all training data, and finds them in any order. But all earlier models
-// share one sample, in which a day soon has no record left, and records can match by chance. So it only gives a warning.
+// share one sample, in which a day soon has no record left, and records can match by chance. So it only gives a warning,
+// unless it finds most records of the validation files.
 
 // learnedMax bounds Data.Learned.
 const learnedMax = 96

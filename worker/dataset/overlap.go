@@ -33,7 +33,7 @@ func (s *Set) overlaps() []overlap {
 }
 
 // CheckOverlap refuses validation or test files with records that the job trains on. A warm start may train on the validation
-// files of its job, which is how it learns the records that the earlier model has held out.
+// files of its job, which is how it learns the records that the earlier model has held out. They then give no score.
 func (s *Set) CheckOverlap(j *job.Job) error {
 	trained := append(j.FinalSplits(), "train")
 	for _, o := range s.overlaps() {
@@ -43,4 +43,16 @@ func (s *Set) CheckOverlap(j *job.Job) error {
 		}
 	}
 	return nil
+}
+
+// learnedMost is the share of the validation records from which an earlier model's sample of its records is too clear to be chance.
+const learnedMost = 0.5
+
+// ValidationIsLearned reports whether a job trains on records of its validation files, or an earlier model has trained on most of them.
+func (s *Set) ValidationIsLearned(j *job.Job) bool {
+	if s.schema.HeldOut("valid") {
+		return false
+	}
+	trains := slices.ContainsFunc(s.overlaps(), func(o overlap) bool { return o.Earlier == "train" && o.Later == "valid" })
+	return trains || s.LearnedShare("valid", j.Spec.Data.Learned) >= learnedMost
 }
