@@ -58,14 +58,15 @@ def data(tmp_path_factory):
     db.register("events", event_log())
     db.sql((SQL / "duckdb.sql").read_text())
     db.sql("CREATE TABLE r AS SELECT *, nullif(item % 7, 0) AS kind, [nullif(i % 7, 0) FOR i IN hist_item] AS hist_kind FROM records ORDER BY user_id, time, item")
-    db.sql(f"COPY r TO '{root}/train.parquet'; COPY (SELECT item, nullif(item % 7, 0) AS kind FROM items ORDER BY item) TO '{root}/items.parquet'")
+    db.sql(f"COPY (FROM r WHERE user_id % 19 != 0) TO '{root}/train.parquet'")
+    db.sql(f"COPY r TO '{root}/all.parquet'; COPY (SELECT item, nullif(item % 7, 0) AS kind FROM items ORDER BY item) TO '{root}/items.parquet'")
     for ending in "parquet", "csv", "jsonl":
         db.sql(f"COPY (FROM r WHERE label = 1 AND user_id % 19 = 0) TO '{root}/test.{ending}'")
     return root
 
 
 def test_sql_leaks_nothing(data):
-    check_records(pd.read_parquet(data / "train.parquet"), event_log())
+    check_records(pd.read_parquet(data / "all.parquet"), event_log())
 
 
 @pytest.fixture
@@ -109,7 +110,7 @@ def test_numpy_finds_the_same_items_and_metrics(fathom, train, data):
     found = table(fathom, "recommend", "--model", model, "--catalog", data / "items.parquet", "--data", data / "test.jsonl")
     had = np.array([np.isin(ids, history) for history in records.hist_item])  # the metrics below see only max_values of them
     np.testing.assert_array_equal(found.recommended, ids[np.argsort(np.where(had, 9, -scores))[:, :10]].ravel())
-    for prefix, by in ("", scores), ("popularity_", counts[ids].to_numpy()):
+    for prefix, by in ("", scores), ("popularity_", counts.reindex(ids, fill_value=0).to_numpy()):
         open_scores = np.where(seen, -9, by)
         ranks = (open_scores >= open_scores[ids == records[["item"]].to_numpy()][:, None]).sum(1)
         values = result["metrics"]["test"]["tasks"][0]["values"]
