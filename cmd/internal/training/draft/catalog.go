@@ -99,6 +99,7 @@ func (d *Draft) findItemFields(ctx context.Context, logged *column, types map[st
 			d.fields = append(d.fields, f.ofItems())
 		}
 	}
+	d.sizeLists()
 	d.findMissing(nil)
 	d.fields = append([]field{id}, d.fields...)
 	return nil

@@ -278,13 +278,8 @@ func (h *container) tagFields(f field) []field {
 	return []field{f}
 }
 
-// maxValues leaves room for longer records than those looked at. It is 0 if the default does.
-func (h *container) maxValues() int {
-	if room := 2 * (h.longest - len(h.unpacked)); room > 64 {
-		return min(room, math.MaxUint16)
-	}
-	return 0
-}
+// maxValues is the max_values of the field with the entries that have not become columns.
+func (h *container) maxValues() int { return roomFor(h.longest - len(h.unpacked)) }
 
 // placeEntries makes the fields of unpacked columns read their maps and vectors. pairs has the members of lists of structs.
 func (d *Draft) placeEntries(pairs map[string][]string) {

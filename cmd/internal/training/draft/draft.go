@@ -153,6 +153,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 		}
 	}
 	d.findSequences()
+	d.sizeLists()
 	d.followRetrieval()
 	d.proposeListwise(columnNamed(columns, d.data.Group))
 	d.findMissing(later)

@@ -104,3 +104,34 @@ func (d *Draft) asLists(f field) field {
 func isNumPyCall(item string) bool {
 	return strings.HasPrefix(item, "np.") && strings.HasSuffix(item, ")")
 }
+
+// roomFor returns a max_values for records that are longer than the longest one looked at, or 0 if the default has that room.
+func roomFor(longest int) int {
+	if room := 2 * longest; room > 64 {
+		return min(room, math.MaxUint16)
+	}
+	return 0
+}
+
+// sizeLists gives the fields of lists room for all their values. A sequence keeps its newest events on purpose.
+func (d *Draft) sizeLists() {
+	for i, f := range d.fields {
+		if !f.left && f.of != nil && f.Type == "" && f.Weights+f.Sequence == "" && f.several() {
+			d.fields[i].MaxValues = roomFor(f.longestList())
+		}
+	}
+}
+
+// longestList returns the most values in a record. It parses only the longest texts.
+func (f field) longestList() (longest int) {
+	texts := slices.SortedStableFunc(slices.Values(f.of.distinct), func(a, b string) int { return len(b) - len(a) })
+	for _, t := range texts[:min(len(texts), enough)] {
+		if f.Separator != "" {
+			longest = max(longest, strings.Count(t, f.Separator)+1)
+		} else {
+			list, _ := dataset.ParseTree(t)
+			longest = max(longest, len(list.Items))
+		}
+	}
+	return longest
+}

@@ -3,6 +3,7 @@ package draft
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 )
 
@@ -45,4 +46,27 @@ func TestVectorsGetTheLengthOne(t *testing.T) {
 func TestZerosWithCentsChooseTheTweedieLoss(t *testing.T) {
 	spent := withColumn(func(r *rand.Rand) string { return fmt.Sprintf("%.2f", max(0, 100*r.Float64()-80)) })
 	expect(t, jobFor(t, spent, Options{MoreLabels: []string{"x"}}), `name: x, .*loss: tweedie, weight: 0\.\d`)
+}
+
+func TestLongListsGetRoom(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		format, separator string
+		length            int
+		want              string
+	}{
+		{`["%s"]`, `", "`, 100, "name: x, .*max_values: 200"},
+		{"['%s']", "' '", 100, "name: x, .*max_values: 200"},
+		{"%s", "|", 100, "name: x, .*max_values: 200"},
+		{"%s", "|", 20, "!max_values"},
+	} {
+		lists := withColumn(func(r *rand.Rand) string {
+			var tags []string
+			for first := r.IntN(300); len(tags) < c.length; {
+				tags = append(tags, fmt.Sprint("t", (first+len(tags))%120))
+			}
+			return fmt.Sprintf(c.format, strings.Join(append(tags[1:], fmt.Sprint("t", r.IntN(4))), c.separator))
+		})
+		expect(t, jobFor(t, lists, Options{}), c.want)
+	}
 }
