@@ -90,6 +90,7 @@ func (d *Draft) findItemFields(ctx context.Context, logged *column, types map[st
 			return fault.Input(fmt.Errorf("--type %s: with an event log, it makes a column of the catalog numeric, categorical or text, or drops it", name))
 		}
 	}
+	d.findAmounts(columns, types, func(c *column) bool { return c == id.of })
 	for _, c := range slices.DeleteFunc(columns, func(c *column) bool { return c == id.of }) {
 		fields, err := d.fieldsOf(c, types[c.name], &sample{rows: upTo(len(c.texts))})
 		if err != nil {

@@ -34,6 +34,8 @@ type column struct {
 	restates     bool     // it has a label in other words
 	late         bool     // a time that seems to be that of the outcome
 	strays       []string // those of odd that are no usual marks
+	// form is the job.Field.Forms that reads the amounts of which texts has the plain numbers, or empty.
+	form string
 	// within is the place of a column that is an entry of maps or vectors, and nil otherwise.
 	within *place
 	// between has the two times whose difference the column is, and is nil if the files have it.

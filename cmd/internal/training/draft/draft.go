@@ -116,6 +116,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	if err := d.checkPartial(t); err != nil {
 		return nil, err
 	}
+	d.findAmounts(columns, o.Types, func(c *column) bool { return d.isLabel(c) || d.hasRole(c) })
 	d.suggestWeight(columns, o.Types)
 	d.skipDuplicates(columns, o.Types)
 	d.findLeaks(columns, o.Types)

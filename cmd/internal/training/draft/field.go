@@ -3,7 +3,6 @@ package draft
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,12 +60,14 @@ func (f field) leave(format string, a ...any) field {
 
 func (f field) asNumber() field {
 	f.Type, f.Transform, f.unsure = typeNumeric, job.TransformQuantile, false
+	f.Forms = f.of.form
 	f.why = fmt.Sprintf("%.8g to %.8g", f.of.min, f.of.max)
 	return f
 }
 
 func (f field) asCategory() field {
 	f.Type, f.Transform, f.Bins, f.unsure = "", "", 0, false
+	f.Forms = ""
 	f.why = fmt.Sprintf("%d different values", len(f.of.counts))
 	if f.of.numeric() && len(f.of.counts) > fewValues {
 		f.why = fmt.Sprintf("%d different numbers, taken as ids", len(f.of.counts))
@@ -140,6 +141,8 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 		f = f.leave("it gives the label away, so it is probably known only afterwards")
 	case d.data.Events == nil && c.hasTags():
 		return c.held.tagFields(f), nil
+	case c.form != "":
+		f = f.asNumber()
 	case c.lists():
 		f = d.asLists(f)
 	case c.isTime():
@@ -238,9 +241,6 @@ func inBrackets(text string) bool {
 	bracketed := strings.ContainsAny(text[:1], "[{") && strings.ContainsAny(text[len(text)-1:], "]}")
 	return bracketed || sparseLike.MatchString(text)
 }
-
-// decorated matches numbers with a currency or a percent sign.
-var decorated = regexp.MustCompile(`^[-+(]?(([A-Z]{0,2}\p{Sc}|USD|EUR|GBP|CHF)\pZ*-?\d[\d.,]*|\d[\d.,\pZ]*(\p{Sc}|%|USD|EUR|GBP|CHF))\)?$`)
 
 // checkText remarks on a column that is read as text, although most of its values are numbers or dates.
 func (d *Draft) checkText(c *column) {

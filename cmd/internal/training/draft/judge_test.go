@@ -164,7 +164,7 @@ func TestWhatTheJobSaysOfItsData(t *testing.T) {
 		{"infinity", "y price", `price, type: numeric;missing: .*"-inf";warning`, price("-inf")},
 		{"one currency sign", "y price", `price, type: numeric;warning.*\$5`, price("$5")},
 		{"one decimal comma", "y price", `decimal: ",";!warning`, price("1,5")},
-		{"currency signs", "y price", "price is read as text.*€", func(r *rand.Rand, i int) []any { return []any{i % 2, fmt.Sprint(r.IntN(90), " €")} }},
+		{"currency signs", "y price", `price, type: numeric, .*forms: "amount:€";!warning`, func(r *rand.Rand, i int) []any { return []any{i % 2, fmt.Sprint(r.IntN(90), " €")} }},
 		{"totals", "y a", "last record.*totals;!positive_label", func(_ *rand.Rand, i int) []any { return []any{either(i == 1999, 999, i%2), i % 7} }},
 		{"day numbers", "y date", "day numbers;date, type: numeric", func(_ *rand.Rand, i int) []any { return []any{i % 2, 46000 + i/50*7} }},
 		{"some day numbers", "y date", `not as dates.*"46000"`, func(_ *rand.Rand, i int) []any { return []any{i % 2, either(i < 9, 46000, day(i/10))} }},

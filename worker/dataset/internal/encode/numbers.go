@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/float16"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
@@ -65,6 +66,9 @@ func (e *Encoder) readNumbers(f *schema.Field, a arrow.Array) ([]float64, error)
 func (e *Encoder) TextNumber(row int, f *schema.Field, v []byte) float64 {
 	x, err := e.Schema.Normal.Number(&e.text, v)
 	if err != nil && e.Schema.Normal != nil {
+		if unit, formatted := f.Forms.AmountUnit(); formatted {
+			return e.amount(row, f, string(v), unit)
+		}
 		iso, wrong := spelling.ISO(bytes.TrimSpace(v), e.Schema.DateOrder)
 		if seconds, ok := spelling.ParseSeconds(iso); ok {
 			return seconds
@@ -83,6 +87,17 @@ func (e *Encoder) TextNumber(row int, f *schema.Field, v []byte) float64 {
 		return math.NaN()
 	}
 	return e.Seconds(row, f, x)
+}
+
+// amount is TextNumber for a text such as $1,234.50. Another currency is refused, because its numbers have another scale.
+func (e *Encoder) amount(row int, f *schema.Field, text, unit string) float64 {
+	number, ok := spelling.PlainAmount(text, unit)
+	x, err := decimal.Parse(number, 64)
+	if !ok || err != nil || math.IsInf(x, 0) {
+		e.Fault(row, 1+f.Col, "%s of numeric field %q is neither a plain number nor an amount such as %s1,234.50", fault.Clip(text), f.Name, unit)
+		return math.NaN()
+	}
+	return x
 }
 
 // Infinite refuses a row's infinite number, unless the job lists it as missing. It returns NaN.
