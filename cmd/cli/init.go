@@ -115,6 +115,9 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	if err != nil {
 		return err
 	}
+	if err := made.Unanswered(); err != nil {
+		return err
+	}
 	if err := os.MkdirAll(filepath.Dir(out), 0o777); err != nil {
 		return fault.Input(err)
 	}

@@ -168,7 +168,7 @@ var layers = map[string][]string{
 	"cmd/internal/platform/licenses/collect": {"cmd/internal/platform/licenses"},
 
 	"deploy/jobs":                 {},
-	"cmd/internal/training/draft": {"worker/analysis/linear", "compute/model", "compute/random", "compute/eval", "compute/kernel", "ps/bucket", "proto/fault", "coordinator/job", "worker/dataset"},
+	"cmd/internal/training/draft": {"worker/analysis/linear", "compute/model", "compute/random", "compute/eval", "compute/kernel", "ps/bucket", "proto/fault", "proto/text", "coordinator/job", "worker/dataset"},
 	// show and fault are what the packages of commands share: numbers and tables for people, and whose fault an error is.
 	"proto/text/show": {"proto/text"},
 	"proto/fault":     {},

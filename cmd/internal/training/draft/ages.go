@@ -57,7 +57,7 @@ func (c *column) unixTimes(format string) []float64 {
 	})
 }
 
-// keepAge names an age that has become a field, and warns if its time mostly lies in the future of the records. A booked date does so
+// keepAge names an age that has become a field, and suspects its time if that mostly lies in the future of the records. A booked date does so
 // rightly, but the end of a session gives the label away.
 func (d *Draft) keepAge(age field) field {
 	age.Name = d.freeName(age.of.name)
@@ -67,9 +67,8 @@ func (d *Draft) keepAge(age field) field {
 			ahead += n
 		}
 	}
-	if 2*ahead > age.of.present && !age.given {
-		d.warn("%[1]s is mostly later than %[2]s, and the model reads the time between them; if it is known only afterwards, remove this leak with --type %[1]s=drop",
-			quote(age.Column), quote(age.Until))
+	if 2*ahead > age.of.present {
+		age.of.between[0].suspect("is mostly later than %q, and the label depends on the time between them", age.Until)
 	}
 	return age
 }

@@ -24,7 +24,7 @@ func TestASecondTimeIsAnAge(t *testing.T) {
 	expect(t, jobFor(t, feed(-1, text), Options{}), age, "!name: other_at,", "!warning")
 	expect(t, jobFor(t, feed(-1, func(at time.Time) any { return at.UnixMilli() }), Options{}), age, "!time_format")
 	expect(t, jobFor(t, feed(-1, func(at time.Time) any { return at.Format("200601021504") }), Options{}), age+", time_format: yyyymmddhhmm")
-	expect(t, jobFor(t, feed(1, text), Options{}), age, "other_at is mostly later than event_time")
+	expect(t, jobFor(t, feed(1, text), Options{}), age, `question: "other_at" is mostly later than "event_time".*--type other_at=time`)
 	for _, types := range []map[string]string{{"event_time": "drop"}, {"other_at": "numeric"}} {
 		expect(t, jobFor(t, feed(-1, text), Options{Types: types}), "!until")
 	}

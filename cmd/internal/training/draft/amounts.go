@@ -2,6 +2,7 @@ package draft
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 )
@@ -40,20 +41,30 @@ func (l *label) bulk() (low, high float64) {
 	return slices.Min(usual), slices.Max(usual)
 }
 
-// checkAmounts remarks on labels that spoil a regression.
+// outlierGap is how many times farther from the median than all usual labels an outlier is that no long tail explains.
+const outlierGap = 30
+
+// checkAmounts asks about labels that spoil a regression.
 func (d *Draft) checkAmounts(l *label) {
 	median, others := l.spread()
 	if len(others) == 0 {
 		return
 	}
+	keep := typeFlag(l.name, typeNumeric)
 	if n := countOutliers(median, others); n > 0 {
-		d.warn("the label %s has outliers such as %.10g in %d of %d records, while its median is %.6g; they dominate the loss, so correct or cap them, or list a placeholder under missing",
-			quote(l.name), others[len(others)-1], n, l.present, median)
+		farthest, usual := others[len(others)-1], others[len(others)-n-1]
+		found := fmt.Sprintf("has outliers such as %.10g in %d of %d records, which dominate the loss, while its median is %.6g", farthest, n, l.present, median)
+		if others[len(others)-2] == farthest || math.Abs(farthest-median) > outlierGap*math.Abs(usual-median) {
+			d.askAbout(l.name, "%s. If they are real amounts: %s. If they are placeholders or errors: empty these cells, "+
+				"or give that flag and add the values to the setting data.missing", found, keep)
+		} else {
+			d.warn("the label %s %s; correct or cap them unless they are real amounts", quote(l.name), found)
+		}
 	}
 	size := float32(math.Abs(median))
 	step, usual := float64(math.Nextafter32(size, math.MaxFloat32)-size), math.Abs(others[len(others)/2]-median)
 	if 50*step > usual {
-		d.warn("the label %s varies by about %.3g around %.10g, where float32 has a precision of only %.3g; subtract that offset, or the labels lose their last digits",
-			quote(l.name), usual, median, step)
+		d.askAbout(l.name, "varies by about %.3g around %.10g, where float32 has a precision of only %.3g. Subtract that offset, or let the labels lose their last digits: %s",
+			usual, median, step, keep)
 	}
 }

@@ -34,6 +34,8 @@ type column struct {
 	restates     bool     // it has a label in other words
 	late         bool     // a time that seems to be that of the outcome
 	strays       []string // those of odd that are no usual marks
+	// suspicion says why it may be known only after the outcome, and continues a sentence that begins with its name.
+	suspicion string
 	// form is the job.Field.Forms that reads the amounts of which texts has the plain numbers, or empty.
 	form string
 	// within is the place of a column that is an entry of maps or vectors, and nil otherwise.
@@ -137,6 +139,18 @@ func (c *column) markMissing(texts []string) {
 		}
 	}
 	c.count()
+}
+
+// markListedMissing takes the texts that a job lists for missing values, however their numbers are written.
+func markListedMissing(columns []*column, listed []string) {
+	normal := map[string]bool{}
+	for _, t := range listed {
+		normal[dataset.NormalText(t)] = true
+	}
+	for i := 0; i < len(columns) && len(listed) > 0; i++ {
+		c := columns[i]
+		c.markMissing(slices.DeleteFunc(slices.Clone(c.distinct), func(t string) bool { return !normal[dataset.NormalText(t)] }))
+	}
 }
 
 // mapped applies a function to the texts of some records, or of all if rows is nil. It calls it once for each text.

@@ -36,6 +36,8 @@ type Options struct {
 	Follows bool
 	// LabelDelay is in days, and nil to find out.
 	LabelDelay *float64
+	// listed has the columns that a short job reads as features.
+	listed []string
 }
 
 // Tables are looks at the files of the splits. Valid and Test are nil if those have none.
@@ -55,6 +57,8 @@ type Draft struct {
 	repeats float64          // the share of an event log's choices that repeat an item of their user
 	returns float64          // the share of its positive interactions that go back to an item within one visit
 	actions map[string]int64 // how many events each of its actions has
+	// questions must be answered before the job may be trained.
+	questions []question
 	// outcome is the label of an event log, or nil.
 	outcome *outcome
 	// follows is Options.Follows.
@@ -99,6 +103,8 @@ func New(tables Tables, o Options) (*Draft, error) {
 	if err := checkRoles(columns, o); err != nil {
 		return nil, err
 	}
+	markListedMissing(columns, o.Data.Missing)
+	d.takeWeight(columns, o)
 	d.groupLists(columns, o.Types)
 	d.skipTotals(columns)
 	if err := d.skipWeightless(columns); err != nil {
@@ -117,7 +123,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 		return nil, err
 	}
 	d.findAmounts(columns, o.Types, func(c *column) bool { return d.isLabel(c) || d.hasRole(c) })
-	d.suggestWeight(columns, o.Types)
+	d.askOfWeights(columns, o.Types)
 	d.skipDuplicates(columns, o.Types)
 	d.findLeaks(columns, o.Types)
 	s, later, err := d.divide(columns, tables, o)
@@ -143,6 +149,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 		return nil, fmt.Errorf("no column is left to learn the label %q from (--type keeps one); %s%s", d.label.name, strings.Join(why, "; "), cause(t, o))
 	}
 	d.dropCopies(s)
+	d.findOutcomes(s)
 	d.choose(s)
 	d.proposeMinCount(s)
 	d.limit()
@@ -158,6 +165,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	d.followRetrieval()
 	d.proposeListwise(columnNamed(columns, d.data.Group))
 	d.findMissing(later)
+	d.askOfLeaks(columns, o.Types)
 	d.describeTable(t, columns)
 	d.placeEntries(pairs)
 	return d, nil
@@ -192,7 +200,7 @@ func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err erro
 		d.warn("%v; correct such records, or set max_bad_records", t.Broken)
 	}
 	for _, l := range d.labels {
-		if d.checkLabel(l); len(d.data.Test) > 0 && tables.Test != nil && !slices.Contains(tables.Test.Columns, l.name) {
+		if d.checkLabel(l, o.Types[l.name] != ""); len(d.data.Test) > 0 && tables.Test != nil && !slices.Contains(tables.Test.Columns, l.name) {
 			d.warn("%s has no label, so it is not the test split; score it with fathom predict", d.data.Test[0])
 			d.data.Test = nil
 		}
@@ -240,7 +248,7 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 			return err
 		}
 		if len(fields) == 1 && fields[0].of != nil && c.within == nil {
-			fields[0] = d.fixPosition(fields[0], group)
+			fields[0] = d.fixPosition(fields[0], group, s)
 		}
 		d.fields = append(d.fields, fields...)
 	}

@@ -1,9 +1,12 @@
 package draft
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"math/bits"
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
@@ -91,23 +94,49 @@ func (c *column) firstPlace() string {
 	return "1"
 }
 
-// fixPosition gives the field of a position a scoring value. Without groups, that may as well be a property of the request.
-func (d *Draft) fixPosition(f field, group *column) field {
+// displayWords are all that the names of many display positions have. A grid_position or a sales_rank is something else.
+var displayWords = strings.Fields(`position pos slot rank display displayed shown list result results search serp feed page item impression ad fathom`)
+
+// fixPosition gives a scoring value to the field of the position at which an item was shown, because ranking cannot know it. It asks
+// about a column that may be such a position, or a property of the request or the item.
+func (d *Draft) fixPosition(f field, group *column, s *sample) field {
 	c := f.of
 	if f.left || f.given || !c.position("position", "pos", "slot", "rank") {
 		return f
 	}
 	first := c.firstPlace()
-	const bias = "if it is where an item was shown, it is unknown when ranking: give its field scoring_value: %q to remove the position bias"
+	display := !slices.ContainsFunc(wordsOf(c.name), func(w string) bool { return !slices.Contains(displayWords, w) })
+	places := 0 // the different pairs of a group and a position
+	if group != nil {
+		places = group.with(c.coded).values
+	}
+	lead := s.leadOf(c, number(first))
 	switch {
-	case group != nil && c.position("position", "pos", "slot") && 10*group.with(c.coded).values > 9*len(c.codes):
+	case group != nil && places == len(group.distinct): // a property of the request
+	case c.position("position", "pos", "slot") && 10*places > 9*len(c.codes), display && c.position("position") && lead > leadSigmas:
 		if len(c.counts) <= rateValues {
 			f = f.asCategory()
 		}
 		f.ScoringValue, f.given, f.why = first, true, "where an item was shown; every item is scored as if it came first"
 		d.remarks = append(d.remarks, fmt.Sprintf("%s: training learns the position bias, and scoring takes it as %s; --type makes it an ordinary feature", quote(c.name), first))
-	case group != nil || c.position("position"):
-		d.warn("%s is an ordinary feature; "+bias, quote(c.name), first)
+	case lead > leadSigmas && (display || c.position("position")):
+		const bias = "may be where an item was shown, which is unknown when ranking. If so: %s. If it is known when a record is scored"
+		d.askAboutFeature(c.name, cmp.Or(f.Type, typeCategorical), bias, typeFlag(c.name, typeDrop))
 	}
 	return f
+}
+
+// leadSigmas is by how many standard errors the first position must lead to show a position bias.
+const leadSigmas = 3
+
+// leadOf returns by how many standard errors the mean label at the first position is above the mean label elsewhere. Of several
+// targets, it takes the one with the largest lead.
+func (s *sample) leadOf(c *column, first float64) (sigmas float64) {
+	isFirst := coded{mapped(c, s.rows, func(t string) int32 { return int32(indicator(number(t) == first)) }), 2}
+	for _, t := range s.targets {
+		if both := t.tallies(isFirst); both[0].n > 0 && both[1].n > 0 {
+			sigmas = max(sigmas, (both[1].mean()-both[0].mean())/math.Sqrt(t.variance/both[0].mass+t.variance/both[1].mass))
+		}
+	}
+	return sigmas
 }

@@ -40,7 +40,8 @@ func TestJobsForGroups(t *testing.T) {
 		{"one click", clicks, "request", []string{"listwise: 4", `{name: position, scoring_value: "1"}`, "left out: request: whole groups are held out"}, nil},
 		{"many clicks", likes, "request", []string{"{name: title, type: text, pooling: tfidf, common_words:", "left out: note: free text whose words do not help"}, []string{"listwise"}},
 		{"grades", grades, "request", []string{"{name: label, type: regression}"}, []string{"listwise", "classes"}},
-		{"no group", grades, "", []string{"multiclass", "warning: position is an ordinary feature"}, []string{"listwise", `scoring_value: "1"}`}},
+		{"no group", grades, "", []string{"multiclass"}, []string{"listwise", "scoring_value", "question"}},
+		{"clicks without a group", clicks, "", []string{`{name: position, scoring_value: "1"}`}, []string{"question"}},
 	} {
 		d, err := New(c.tables, Options{Data: job.Data{Format: "csv", Train: []string{"shown.csv"}, Group: c.group}})
 		if err != nil {

@@ -66,7 +66,7 @@ func TestChangesThatLeaveTheJobAlone(t *testing.T) {
 	t.Parallel()
 	o := Options{Data: job.Data{Weight: "w"}}
 	want := jobFor(t, clicks(), o)
-	expect(t, want, "weight: w", "item_rate", "!name: w", "!warning")
+	expect(t, want, "weight: w", "item_rate", "!name: w", "!warning|question")
 	for name, change := range map[string]func(row []string) [][]string{
 		"small weights":       func(row []string) [][]string { return [][]string{append(row[:4], row[4]+"e-9")} },
 		"no weight":           func(row []string) [][]string { return [][]string{row, {"1", "bot", row[2], "-5", "0"}} },
@@ -87,7 +87,7 @@ func TestChangesThatLeaveTheJobAlone(t *testing.T) {
 
 func TestWeightsAndGroups(t *testing.T) {
 	t.Parallel()
-	expect(t, jobFor(t, clicks(), Options{Data: job.Data{Group: "user"}}), "0.1, group: user}", "  group: user", "!name: user", "pass --weight w")
+	expect(t, jobFor(t, clicks(), Options{Data: job.Data{Group: "user"}}), "0.1, group: user}", "  group: user", "!name: user", `question: "w" .*--weight w\. .*--type w=numeric`)
 	expect(t, jobFor(t, clicks(), Options{Data: job.Data{Group: "user"}, Types: map[string]string{"user": typeCategorical}}), "name: user")
 	light := drawn("y item w", 4000, func(r *rand.Rand, i int) []any { // only records that hardly count depend on the item
 		item := r.IntN(60)
@@ -122,7 +122,7 @@ func TestWhatTheJobSaysOfItsData(t *testing.T) {
 		name, columns, want string // want has patterns, separated by semicolons
 		row                 generator
 	}{
-		{"natural repeats", "y user item title", "!warning", func(r *rand.Rand, _ int) []any {
+		{"natural repeats", "y user item title", "!warning|question", func(r *rand.Rand, _ int) []any {
 			item := r.IntN(40)
 			return []any{flag(r.IntN(60) < item), r.IntN(50), item, fmt.Sprint("t", item)}
 		}},
@@ -136,16 +136,16 @@ func TestWhatTheJobSaysOfItsData(t *testing.T) {
 		{"amount of positives", "y a paid", "left out: paid: it gives", func(r *rand.Rand, i int) []any {
 			return []any{i % 2, r.Float64(), float64(i%2) * r.Float64()}
 		}},
-		{"perfect measurement", "y petal", "petal may give;name: petal", func(r *rand.Rand, i int) []any { return []any{i % 2, 30*(i%2) + r.IntN(20)} }},
-		{"strong measurement", "y petal", "!warning;name: petal", func(r *rand.Rand, i int) []any { return []any{i % 3, float64(3*(i%3)) + r.NormFloat64()} }},
+		{"perfect measurement", "y petal", `question: "petal" predicts.*--type petal=drop.*--type petal=numeric;name: petal`, func(r *rand.Rand, i int) []any { return []any{i % 2, 30*(i%2) + r.IntN(20)} }},
+		{"strong measurement", "y petal", "!warning|question;name: petal", func(r *rand.Rand, i int) []any { return []any{i % 3, float64(3*(i%3)) + r.NormFloat64()} }},
 		{"renamed classes", "y a code", "left out: code", func(r *rand.Rand, i int) []any { return []any{i % 3, r.Float64(), 7 * (i % 3)} }},
-		{"one class", "y reason", `reason may give.*exactly when "y" is "2"`, func(r *rand.Rand, i int) []any { return []any{i % 4, either(i%4 == 2, r.IntN(5), "")} }},
-		{"logarithm", "y log", "log may give", func(r *rand.Rand, _ int) []any { v := r.NormFloat64(); return []any{math.Exp(v), v} }},
-		{"difference", "y fare total", "total may give.* and fare", func(r *rand.Rand, _ int) []any {
+		{"one class", "y reason", `question: "reason" tells exactly when "y" is "2"`, func(r *rand.Rand, i int) []any { return []any{i % 4, either(i%4 == 2, r.IntN(5), "")} }},
+		{"logarithm", "y log", `question: "log" predicts`, func(r *rand.Rand, _ int) []any { v := r.NormFloat64(); return []any{math.Exp(v), v} }},
+		{"difference", "y fare total", `question: "total" and "fare"`, func(r *rand.Rand, _ int) []any {
 			fare, tip := 3*r.Float64(), r.Float64()
 			return []any{tip, fare, fare + tip}
 		}},
-		{"later date", "y closed due a", "closed may give.* and due;column: due", func(r *rand.Rand, i int) []any {
+		{"later date", "y closed due a", `!name: closed_age;column: due`, func(r *rand.Rand, i int) []any {
 			due := r.IntN(700)
 			return []any{i % 2, day(due + 1 + i%2*(1+r.IntN(9))), day(due), i % 7}
 		}},
@@ -155,8 +155,8 @@ func TestWhatTheJobSaysOfItsData(t *testing.T) {
 		{"drift among large amounts", "y a date", "name: date,", func(r *rand.Rand, i int) []any {
 			return []any{i % 2 * (2000 + i/800*1500 + r.IntN(500)), r.Float64(), day(i / 10)}
 		}},
-		{"placeholders", "y a", "outliers such as -9999 in 40 of", func(r *rand.Rand, i int) []any { return []any{either(i%50 == 0, -9999, 50*r.ExpFloat64()), i % 7} }},
-		{"long tail", "y a", "!warning", func(r *rand.Rand, i int) []any { return []any{either(i%5 > 0, 0, math.Exp(r.NormFloat64())), i % 7} }},
+		{"placeholders", "y a", `question: "y" has outliers such as -9999 in 40 of`, func(r *rand.Rand, i int) []any { return []any{either(i%50 == 0, -9999, 50*r.ExpFloat64()), i % 7} }},
+		{"long tail", "y a", "!warning|question", func(r *rand.Rand, i int) []any { return []any{either(i%5 > 0, 0, math.Exp(r.NormFloat64())), i % 7} }},
 		{"lost digits", "y a", "float32", func(r *rand.Rand, i int) []any { return []any{1_700_000_000 + r.IntN(90), i % 7} }},
 		{"class names", "y a", `classes: \[Low, NA, None, "a,b", low\];only in case;no label.*"NULL"`, func(_ *rand.Rand, i int) []any {
 			return []any{strings.Fields("None NA Low low a,b NULL")[i%6], i % 7}
@@ -191,7 +191,7 @@ func TestEveryLabelJudgesTheColumns(t *testing.T) {
 	o := Options{MoreLabels: []string{"late"}}
 	expect(t, jobFor(t, tables, o), "name: date,", "left out: refund", "1333 of the 2000 .* no label")
 	o.Types = map[string]string{"refund": typeCategorical}
-	expect(t, jobFor(t, tables, o), "name: refund", "refund may give")
+	expect(t, jobFor(t, tables, o), "name: refund", "!question")
 }
 
 func TestClassesComeFromAllSplits(t *testing.T) {

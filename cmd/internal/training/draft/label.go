@@ -260,8 +260,9 @@ func some(all []string, most int) string {
 	return strings.Join(all, ", ")
 }
 
-// checkLabel remarks on the records that lack a label, and on values that would spoil the task.
-func (d *Draft) checkLabel(l *label) {
+// checkLabel remarks on the records that lack a label, and on values that would spoil the task. With typed, the user has
+// vouched for the values by --type.
+func (d *Draft) checkLabel(l *label, typed bool) {
 	if lack := len(l.texts) - l.present; lack > 0 {
 		what, advice := "", "remove them, or set max_bad_records"
 		if d.hasTasks() {
@@ -273,6 +274,9 @@ func (d *Draft) checkLabel(l *label) {
 			}
 		}
 		d.warn("%d of the %d records looked at have no label in %s%s; %s", lack, len(l.texts), quote(l.name), what, advice)
+	}
+	if typed {
+		return
 	}
 	if d.checkClasses(l); l.regression() {
 		d.checkAmounts(l)

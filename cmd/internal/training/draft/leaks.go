@@ -1,9 +1,12 @@
 package draft
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
+	"strings"
 )
 
 const (
@@ -17,7 +20,7 @@ const (
 )
 
 // findLeaks finds the columns that give a label away. It marks those that merely restate the label, to be left out. The
-// others could be honest features that are very strong, so it only names them.
+// others could be honest features that are very strong, so they get a suspicion, which askOfLeaks puts to the user.
 func (d *Draft) findLeaks(columns []*column, types map[string]string) {
 	for _, l := range d.labels {
 		outcome := l.outcomes()
@@ -41,23 +44,84 @@ func (d *Draft) findLeaks(columns []*column, types map[string]string) {
 			case kind == typeDrop:
 				rest = append(rest, one)
 			case restates || one.unexplained < p.limit:
-				d.warnOfLeak(c, "predicts %s almost perfectly", quote(l.name))
+				c.suspect("predicts %q almost perfectly", l.name)
 			case marked >= 0:
-				d.warnOfLeak(c, "tells exactly when %s is %.40q", quote(l.name), l.distinct[marked])
+				c.suspect("tells exactly when %q is %.40q", l.name, l.distinct[marked])
 			case len(c.counts) > 1:
 				rest = append(rest, one)
 			}
 		}
 		for _, pair := range p.pairs(rest) {
 			if pair.a.late = pair.a.time; types[pair.a.name] != typeDrop && types[pair.b.name] != typeDrop {
-				d.warnOfLeak(pair.a.column, "and %s together explain %.0f%% of %s, far more than each alone", quote(pair.b.name), math.Floor(100*(1-pair.unexplained)), quote(l.name))
+				pair.a.suspect("and %q together explain %.0f%% of %q, far more than each alone", pair.b.name, math.Floor(100*(1-pair.unexplained)), l.name)
 			}
 		}
 	}
 }
 
-func (d *Draft) warnOfLeak(c *column, how string, a ...any) {
-	d.warn("%[1]s may give the label away: it %s; if it is known only afterwards, remove this leak with --type %[1]s=drop", quote(c.name), fmt.Sprintf(how, a...))
+// suspect notes why a column may be a leak. The first reason stays.
+func (c *column) suspect(format string, a ...any) {
+	c.suspicion = cmp.Or(c.suspicion, fmt.Sprintf(format, a...))
+}
+
+var (
+	// reactions name what a user does with an item that was shown.
+	reactions = strings.Fields(`click clicked converted conversion purchase purchased bought ordered like liked favorited shared
+		commented forward forwarded hate longview addtocart addedtocart`)
+	// timeSpent matches the words of a name such as play_ms or watch_time.
+	timeSpent = regexp.MustCompile(`^(play|watch|dwell)(time|duration|ratio|ms|secs?|seconds)+$`)
+)
+
+// namesOutcome reports whether the name and the values are those of a label, such as a like beside a click.
+func (c *column) namesOutcome() bool {
+	name := strings.Join(wordsOf(c.name), "")
+	reaction := slices.Contains(reactions, strings.TrimPrefix(name, "is")) || name == "label"
+	return reaction && (c.flag() || c.mostlyZero()) || timeSpent.MatchString(name) && c.numeric()
+}
+
+// findOutcomes finds the fields that are other outcomes of a record. Such a leak may be too weak for findLeaks. Those that say
+// nothing about the label are left out, which loses nothing.
+func (d *Draft) findOutcomes(s *sample) {
+	for i, f := range d.fields {
+		if f.left || f.given || f.of == nil || !f.of.namesOutcome() {
+			continue
+		}
+		groups := s.categories(f)
+		if groups.values > fewValues {
+			groups = periods(s.numbers(f))
+		}
+		if s.dependsOn(groups) || len(s.rows) < enough || d.used() == 1 {
+			f.of.suspect("is named like another outcome, which --label would predict too")
+		} else {
+			d.fields[i] = f.leave("it is named like another outcome, and the label does not depend on it")
+		}
+	}
+}
+
+// askOfLeaks asks about the suspected columns that the model would read.
+func (d *Draft) askOfLeaks(columns []*column, types map[string]string) {
+	ask := func(c *column, kind string) {
+		if c.suspicion != "" && types[c.name] == "" {
+			const leak = "%s. If it is known only after the outcome, it is a leak: %s. If it is known when a record is scored"
+			d.askAboutFeature(c.name, kind, leak, c.suspicion, typeFlag(c.name, typeDrop))
+		}
+	}
+	for _, f := range d.fields {
+		switch {
+		case f.left || f.Unused || f.of == nil || f.ScoringValue != "":
+		case f.Until != "":
+			ask(f.of.between[0], typeTime)
+		case f.of.isTime():
+			ask(f.of, typeTime)
+		default:
+			ask(f.of, cmp.Or(f.Type, typeCategorical))
+		}
+	}
+	for _, in := range d.data.Dense {
+		if c := columnNamed(columns, in.Name); c != nil {
+			ask(c, typeNumeric)
+		}
+	}
 }
 
 // outcomes codes what a task tells apart. A record without a label has -1.

@@ -35,6 +35,10 @@ func Propose(ctx context.Context, short *job.Job, flags Options) (text []byte, s
 	if err != nil {
 		return nil, nil, err
 	}
+	d.questions = slices.DeleteFunc(d.questions, func(q question) bool { return q.answeredBy(given) })
+	if err := d.Unanswered(); err != nil {
+		return nil, nil, err
+	}
 	d.root = root
 	if len(given.Fields)+len(given.Dense) > 0 { // they replace the proposed ones
 		d.fields, d.data.Dense = nil, nil
@@ -49,6 +53,14 @@ func Propose(ctx context.Context, short *job.Job, flags Options) (text []byte, s
 		d.listwise = false
 	}
 	return d.YAML(d.Name()), d.Summary(), nil
+}
+
+// answeredBy reports whether a short job says what becomes of the column: by its own fields, or by a task that predicts it.
+func (q question) answeredBy(given job.Data) bool {
+	if q.feature {
+		return len(given.Fields)+len(given.Dense) > 0
+	}
+	return len(given.Tasks) > 0 && slices.Contains(given.LabelColumns(), q.column)
 }
 
 // take adds the flags of fathom init that were given beside a short job.
@@ -76,7 +88,10 @@ func optionsOf(given job.Data) Options {
 	o := Options{Label: given.Label, Positive: given.PositiveLabel, Events: given.Events != nil || len(given.Catalog) > 0, Columns: map[string]string{}}
 	o.Data = job.Data{Rules: job.RulesDefault, Train: given.Train, Valid: given.Valid, Test: given.Test, Catalog: given.Catalog,
 		Format: given.Format, Delimiter: given.Delimiter, Header: given.Header, Quotes: given.Quotes, Encoding: given.Encoding,
-		Decimal: given.Decimal, DateOrder: given.DateOrder, Weight: given.Weight, Group: given.Group}
+		Decimal: given.Decimal, DateOrder: given.DateOrder, Weight: given.Weight, Group: given.Group, Missing: given.Missing}
+	for _, f := range given.Fields {
+		o.listed = append(o.listed, cmp.Or(f.Column, f.Name))
+	}
 	if labels := given.LabelColumns(); len(given.Tasks) > 0 && len(labels) > 0 {
 		o.Label, o.MoreLabels = labels[0], labels[1:]
 	}

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/fathom-train/fathom/proto/text"
 )
 
 // checkRoles checks the columns that --weight and --group name.
@@ -67,16 +69,38 @@ func (d *Draft) weights(columns []*column) []float64 {
 	return slices.Repeat([]float64{1}, len(columns[0].texts))
 }
 
-var weightName = regexp.MustCompile(`^((sample|sampling|row|record|instance|example|case|class|importance|survey|obs|ips|loss|train|label) ?)?(w|wt|wgt|weights?)$|^ipw$`)
+var (
+	// weightName matches the words of a name that sample weights may have, and sureWeightName those that nothing else has.
+	weightName     = regexp.MustCompile(`^((sample|sampling|row|record|instance|example|case|class|importance|survey|obs|ips|loss|train|label) ?)?(w|wt|wgt|weights?)$|^ipw$`)
+	sureWeightName = regexp.MustCompile(`^(sample|sampling|instance|example|importance|survey|ips) ?(w|wt|wgt|weights?)$|^ipw$`)
+)
 
-// suggestWeight points out a column that looks like sample weights. Beside a height or a size, a plain weight is a measurement.
-func (d *Draft) suggestWeight(columns []*column, types map[string]string) {
+// likeWeights returns the columns without a type that look like sample weights. Beside a height or a size, a plain weight is a measurement.
+func likeWeights(columns []*column, types map[string]string) []*column {
 	measured := slices.ContainsFunc(columns, func(c *column) bool { return c.named("height", "h", "width", "length", "bmi") })
-	for _, c := range columns {
+	return slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
 		words := wordsOf(c.name)
-		if d.data.Weight == "" && types[c.name] == "" && !d.isLabel(c) && c.numeric() && c.min >= 0 && len(c.counts) > 1 &&
-			weightName.MatchString(strings.Join(words, " ")) && !strings.ContainsAny(c.name, "0123456789") && (len(words) > 1 || !measured) {
-			d.warn("%[1]s looks like sample weights; if so, pass --weight %[1]s, so that it weighs the records and is no feature", quote(c.name))
+		named := weightName.MatchString(strings.Join(words, " ")) && !strings.ContainsAny(c.name, "0123456789") && (len(words) > 1 || !measured)
+		return !named || types[c.name] != "" || !c.numeric() || c.min < 0 || len(c.counts) < 2
+	})
+}
+
+// takeWeight makes a column the sample weights if it alone has a name that says so, and every record has one.
+func (d *Draft) takeWeight(columns []*column, o Options) {
+	taken := slices.Concat([]string{o.Label, o.Data.Group}, o.MoreLabels, o.listed)
+	sure := slices.DeleteFunc(likeWeights(columns, o.Types), func(c *column) bool {
+		return slices.Contains(taken, c.name) || !sureWeightName.MatchString(strings.Join(wordsOf(c.name), " "))
+	})
+	if d.data.Weight == "" && len(sure) == 1 && sure[0].present == len(sure[0].texts) {
+		d.data.Weight = sure[0].name
+	}
+}
+
+// askOfWeights asks about the columns that may be sample weights, if the job has none.
+func (d *Draft) askOfWeights(columns []*column, types map[string]string) {
+	for _, c := range likeWeights(columns, types) {
+		if d.data.Weight == "" && !d.isLabel(c) && !d.hasRole(c) {
+			d.askAboutFeature(c.name, typeNumeric, "is named like sample weights. If it says how much a record counts: --weight %s. If it is a feature", text.Shell(c.name))
 		}
 	}
 }

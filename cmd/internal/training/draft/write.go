@@ -20,7 +20,7 @@ func (d *Draft) YAML(name string) []byte {
 	} else {
 		w.line(0, "# settings, \"fathom data inspect\" the data, and \"fathom run\" trains.")
 	}
-	for _, remark := range d.remarks {
+	for _, remark := range d.notes() {
 		w.line(0, "# "+comment(remark))
 	}
 	w.line(0, "apiVersion: "+job.APIVersion)
@@ -328,5 +328,5 @@ func (d *Draft) Summary() (lines []string) {
 	} else if d.data.Holdout != nil {
 		lines = append(lines, "validation and test records are held out "+d.holdout)
 	}
-	return append(lines, d.remarks...)
+	return append(lines, d.notes()...)
 }

@@ -1,6 +1,7 @@
 """Has `fathom init` write a job, and overrides those of its guesses that contradict the dtypes of a table."""
 
 import json
+import re
 from collections.abc import Collection, Mapping
 from pathlib import Path
 
@@ -47,6 +48,8 @@ def _correction(column: pa.ChunkedArray, fields: list[Json], every_column: bool)
     if not fields:
         ordered = _is_number(kind) or pa.types.is_timestamp(kind) or pa.types.is_date(kind) or pa.types.is_duration(kind)
         return None if not every_column else "numeric" if ordered and column.null_count < len(column) else "categorical"
+    if every_column and any(field.get("scoring_value") for field in fields):  # predictions would ignore the column
+        return "numeric"
     as_category = all(field.get("type") == "categorical" and not field.get("part") for field in fields)
     if pa.types.is_dictionary(kind):
         return None if as_category else "categorical"
@@ -55,6 +58,12 @@ def _correction(column: pa.ChunkedArray, fields: list[Json], every_column: bool)
     if every_column and not as_category and (pa.types.is_string(kind) or pa.types.is_large_string(kind)):
         return "categorical" if pc.all(pc.utf8_is_digit(column)).as_py() else None  # such as postal codes
     return None
+
+
+def _kept(error: InputError, columns: Collection[str]) -> dict[str, str]:
+    """Return the types that answer the questions of init by keeping these columns as features. Each question ends with that type."""
+    asked = dict(re.findall(r'(?m)^- ("(?:[^"\\]|\\.)*") .*=(\w+)$', str(error)))
+    return {name: kind for name in columns if (kind := asked.get(json.dumps(name, ensure_ascii=False)))}
 
 
 def _doubts(summary: str) -> str:
@@ -75,20 +84,27 @@ def write_job(
     Most types are given only where a first guess was wrong, because init does not look for leaks, lists or dates in a typed column.
     """
     features = {name: column for name, column in features.items() if every_column or pa.types.is_dictionary(column.type)}
-    types = {name: "numeric" for name, column in features.items() if _measures(column)} | dict(types)
+    typed = {name: "numeric" for name, column in features.items() if _measures(column)} | dict(types)
 
     def init(more: Mapping[str, str]) -> tuple[str, dict[str, list[Json]]]:
         file.unlink(missing_ok=True)
-        summary = run(["init", *arguments, *flags(out=file, type={**types, **more})])
+        summary = run(["init", *arguments, *flags(out=file, type={**typed, **more})])
         made = inputs(json.loads(run(["job", "explain", str(file), "--output=json"]))["spec"]) if features else {}
         return summary, {column_of(path, features): fields for path, fields in made.items()}
 
-    try:
-        summary, made = init({})
-    except InputError:
-        if not every_column or not features:
-            raise
-        summary, made = "", {}  # init may have left out all columns; any other error comes again
+    def first_guess() -> tuple[str, dict[str, list[Json]]]:
+        try:
+            return init({})
+        except InputError as error:
+            if not every_column or not features:
+                raise
+            kept = _kept(error, features.keys() - typed.keys())
+        if not kept:
+            return "", {}  # init may have left out all columns; any other error comes again
+        typed.update(kept)  # whoever puts a column into X has answered
+        return first_guess()
+
+    summary, made = first_guess()
     if summary.startswith("event log"):  # its columns are no features
         features = {}
     if more := {name: kind for name, column in features.items() if (kind := _correction(column, made.get(name, []), every_column))}:
