@@ -93,7 +93,7 @@ func (d *Draft) readEvents(ctx context.Context, events int64) error {
 func (d *Draft) checkEventTimes(times dataset.TimeCheck) {
 	e := d.data.Events
 	if why := times.Objection(); e.Time != "" && why != "" {
-		d.warn("%s counts as no time, because %s", quote(e.Time), why)
+		d.tell("left out %s: it counts as no time, because %s", quote(e.Time), why)
 		e.Time = ""
 	}
 	if e.Time == "" {

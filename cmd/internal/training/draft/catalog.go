@@ -39,9 +39,7 @@ func (d *Draft) catalogColumns(ctx context.Context, logged *column) (columns []*
 	if findDecimal(columns, &data); shared {
 		d.data.Decimal = data.Decimal
 	}
-	if remark := findDates(columns, &d.data); remark != "" {
-		d.warn("%s", remark)
-	}
+	d.findDates(columns)
 	return columns, id, nil
 }
 

@@ -45,16 +45,13 @@ func (c *column) spellClasses(kind string) {
 	c.count()
 }
 
-// checkClasses remarks on classes that may be none.
+// checkClasses asks about classes that may be one.
 func (d *Draft) checkClasses(l *label) {
 	lower := map[string]string{}
 	for _, class := range l.task.Classes {
-		if slices.Contains(missing, class) {
-			d.warn("%q is taken for a class of %s; if it marks records without a label, remove it from classes", class, quote(l.name))
-		}
 		if other, ok := lower[strings.ToLower(class)]; ok {
-			d.warn("%s has classes that differ only in case, such as %q and %q; if they mean the same, spell them alike", quote(l.name), other, class)
-			return
+			const alike = "has classes that differ only in case, such as %q and %q. If they mean the same, spell them alike. If they differ: %s"
+			d.askAbout(l.name, alike, other, class, typeFlag(l.name, typeCategorical))
 		}
 		lower[strings.ToLower(class)] = class
 	}
@@ -76,8 +73,7 @@ func (d *Draft) completeClasses(ctx context.Context, l *label, kind string) erro
 			found[strings.Clone(row[0])] = true
 		}
 		if records++; records > scannedMax || len(found) > 10*model.ClassesMax {
-			d.warn("the classes of %s are those of a sample and of the first %d records; add any others to classes", quote(l.name), scannedMax)
-			break
+			break // training names any other class
 		}
 	}
 	known := map[string]bool{}
@@ -95,7 +91,7 @@ func (d *Draft) completeClasses(ctx context.Context, l *label, kind string) erro
 		return &dataset.InputError{Msg: fmt.Sprintf("the label %q has more than %d classes: merge the rare ones, or name the positive one with --positive-label", l.name, model.ClassesMax)}
 	}
 	if slices.SortStableFunc(l.task.Classes, l.order); len(added) > 0 {
-		d.warn("%s has classes that the sampled training records lack: %s; the job lists them, but the model will hardly predict them", quote(l.name), some(added, 5))
+		d.tell("%s has classes that the sampled training records lack: %s; the job lists them, but the model will hardly predict them", quote(l.name), some(added, 5))
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func TestAnAmbiguousTimeIsNamed(t *testing.T) {
 	expect(t, jobFor(t, drawn("y item time", 2000, func(r *rand.Rand, i int) []any {
 		item := r.IntN(40)
 		return []any{flag(r.IntN(50) < item), fmt.Sprint("i", item), day(i/20) + " 09:05:00 CST"}
-	}), Options{}), `time is not read as times.*write the offset`, `holdout: \{valid: 0.1`)
+	}), Options{}), `question: "time" is not read as times.*write the offset`, `holdout: \{valid: 0.1`)
 }
 
 func TestACrossMustBeatTheEmbeddingsOnLaterRecords(t *testing.T) {

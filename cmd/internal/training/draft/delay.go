@@ -78,16 +78,17 @@ func (d *Draft) proposeDelay(ages []float64) (days float64) {
 		}
 		slices.SortStableFunc(records, func(a, b aged) int { return cmp.Compare(a.days, b.days) })
 		delay, share, sudden := findDelay(records)
-		const falls = "the rate of %s falls to %.0f%% of the usual one at the end of the log, as if its labels arrive late; "
 		switch {
 		case delay == 0:
 		case sudden:
 			d.warn("the rate of %s drops at once to %.0f%% of the earlier one and stays there, which is taken for a real change; "+
 				"if its labels arrive late instead, add --label-delay DAYS", quote(l.name), 100*share)
 		case len(d.data.Valid)+len(d.data.Test) > 0:
-			d.warn(falls+"if they do, add --label-delay %v, and hold out older records", quote(l.name), 100*share, delay)
+			d.askAbout(l.name, "falls to %.0f%% of its usual rate at the end of the training records. If its labels arrive late, hold out older records, "+
+				"and give --label-delay %v. If the rate has really fallen: --label-delay 0", 100*share, delay)
 		default:
-			d.warn(falls+"the last %v days wait for later updates; --label-delay DAYS changes that, and 0 turns it off", quote(l.name), 100*share, delay)
+			d.tell("the rate of %s falls to %.0f%% of the usual one at the end of the log, as if its labels arrive late; "+
+				"the last %v days wait for later updates; --label-delay DAYS changes that, and 0 turns it off", quote(l.name), 100*share, delay)
 			days = max(days, delay)
 		}
 	}

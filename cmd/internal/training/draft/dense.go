@@ -77,7 +77,7 @@ func (d *Draft) addVector(c *column) []field {
 	case all.deviation() == 0:
 	case largest > 255 && largest > plainMax*scales[len(scales)/2]: // too many measurements to unpack
 		in.Transform, in.Deviation = "log", scaleRatio
-		d.warn("the numbers of %s have very different scales, so the model gets their logarithms; standardize each position, or store the important ones as columns", quote(c.name))
+		d.tell("the numbers of %s have very different scales, so the model gets their logarithms; standardize each position, or store the important ones as columns", quote(c.name))
 	default:
 		in.Transform = job.TransformStandard
 		in.Mean = float32(all.mean())

@@ -106,13 +106,11 @@ func New(tables Tables, o Options) (*Draft, error) {
 	markListedMissing(columns, o.Data.Missing)
 	d.takeWeight(columns, o)
 	d.groupLists(columns, o.Types)
-	d.skipTotals(columns)
+	d.skipTotals(columns, o.Types)
 	if err := d.skipWeightless(columns); err != nil {
 		return nil, err
 	}
-	if remark := findDates(columns, &d.data); remark != "" {
-		d.warn("%s", remark)
-	}
+	d.findDates(columns)
 	for _, c := range columns {
 		c.time = o.Types[c.name] == typeTime
 	}
@@ -131,7 +129,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 		return nil, err
 	}
 	for _, l := range d.labels {
-		d.checkLater(l, later[l.name])
+		d.checkLater(l, later[l.name], o.Positive)
 	}
 	if err := d.findFields(columns, t, o, s); err != nil {
 		return nil, err
@@ -171,10 +169,13 @@ func New(tables Tables, o Options) (*Draft, error) {
 	return d, nil
 }
 
-// warn notes something that the user should check.
-func (d *Draft) warn(format string, a ...any) {
-	d.remarks = append(d.remarks, "warning: "+fmt.Sprintf(format, a...))
+// tell notes how the job deals with something in the data.
+func (d *Draft) tell(format string, a ...any) {
+	d.remarks = append(d.remarks, fmt.Sprintf(format, a...))
 }
+
+// warn notes a fault of the data that the job cannot correct. Where a wrong guess would ruin the model, ask instead.
+func (d *Draft) warn(format string, a ...any) { d.tell("warning: "+format, a...) }
 
 // used counts the fields that are not left out.
 func (d *Draft) used() int {
@@ -201,7 +202,7 @@ func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err erro
 	}
 	for _, l := range d.labels {
 		if d.checkLabel(l, o.Types[l.name] != ""); len(d.data.Test) > 0 && tables.Test != nil && !slices.Contains(tables.Test.Columns, l.name) {
-			d.warn("%s has no label, so it is not the test split; score it with fathom predict", d.data.Test[0])
+			d.tell("%s has no label, so it is not the test split; score it with fathom predict", d.data.Test[0])
 			d.data.Test = nil
 		}
 	}
@@ -329,7 +330,11 @@ func (d *Draft) validationColumns(t *dataset.Table) []*column {
 func (d *Draft) clockOf(columns, later []*column, o Options) (*column, error) {
 	name, named := o.Columns["time"]
 	if !named {
-		found, remark := findClock(columns, later, func(c *column) bool { return d.isLabel(c) || c.name == d.data.Weight })
+		skip := func(c *column) bool { return d.isLabel(c) || c.name == d.data.Weight }
+		found, remark := findClock(columns, later, skip)
+		if found == nil && remark == "" {
+			found = dayClock(columns, skip)
+		}
 		if remark != "" {
 			d.remarks = append(d.remarks, remark)
 		}

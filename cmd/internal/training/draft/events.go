@@ -11,6 +11,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -69,13 +70,13 @@ func (d *Draft) findID(role string, candidates []*column) *column {
 		found = candidates[i]
 	}
 	if found != nil && 2*found.present < len(found.texts) {
-		d.warn("%s is empty in %.0f%% of the events; choose another column with --column %s=NAME", quote(found.name), 100-100*float64(found.present)/float64(len(found.texts)), role)
+		d.tell("left out the events without %s, which are %.0f%% of all; choose another column with --column %s=NAME", quote(found.name), 100-100*float64(found.present)/float64(len(found.texts)), role)
 	}
 	var others []string
 	for _, c := range candidates {
 		switch not := c.objectionToID(candidates); {
 		case c == found && not != "":
-			d.warn("%s is taken for the %s, although %s; choose with --column %[2]s=NAME", quote(c.name), role, not)
+			d.askAbout(c.name, "is named like the %s, but %s. Name another column with --column %[1]s=NAME, or confirm it: --column %[1]s=%[3]s", role, not, text.Shell(c.name))
 		case not != "":
 			others = append(others, fmt.Sprintf("not %s, because %s", quote(c.name), not))
 		case c != found:
@@ -169,9 +170,7 @@ func proposeEvents(ctx context.Context, t *dataset.Table, o Options) (_ *Draft, 
 	columns := withoutAdded(columnsOf(t, o.Data.Format), t)
 	d := &Draft{data: o.Data, taken: map[string]bool{}}
 	findDecimal(columns, &d.data)
-	if remark := findDates(columns, &d.data); remark != "" {
-		d.warn("%s", remark)
-	}
+	d.findDates(columns)
 	d.data.Events, err = d.findEvents(columns, o.Columns)
 	if !o.Events {
 		label, _, candidates := guessLabel(columns)

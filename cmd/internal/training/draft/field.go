@@ -127,14 +127,13 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 	case c.ofAnswer():
 		f = f.leave("written by fathom serve --log-requests")
 	case c.unusable != "":
-		f = f.leave("%s", c.unusable)
+		f = d.leaveUnread(f, c.unusable)
 	case different == 0:
 		f = f.leave("it has no values")
 	case different == 1 && c.present == len(c.texts):
 		f = f.leave("it is always %s", c.values()[0])
 	case c.unreadable() != "":
-		f = f.leave("%s", c.unreadable())
-		d.warn("%s is left out, because %s", quote(c.name), f.why)
+		f = d.leaveUnread(f, c.unreadable())
 	case c.container(false).size > 0:
 		return d.addVector(c), nil
 	case c.restates:
@@ -150,13 +149,13 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 	case !c.numeric():
 		f = c.textField(f)
 		if (f.Separator != "" || f.Type == typeText) && c.nearlyAll(inBrackets) {
-			f = field{Name: c.name, of: c}.leave("its values, such as %.40q, are in brackets, but are no lists or objects that can be read", c.values()[0])
-			d.warn("%s is left out, because %s; write them as JSON, or as columns", quote(c.name), f.why)
+			const why = "its values, such as %.40q, are in brackets, but are no lists or objects that can be read: write them as JSON, or as columns"
+			f = d.leaveUnread(field{Name: c.name, of: c}, fmt.Sprintf(why, c.values()[0]))
 		}
 		d.checkText(c)
-	case c.dayNumbers() && c.named("date", "datetime", "timestamp", "dt", "day", "at") && c.hint() == noHint:
+	case c.spreadsheetDates():
 		f = f.asNumber()
-		d.warn("%s seems to have a spreadsheet's day numbers, such as %.8g, and is read as plain numbers; write dates such as 2026-04-08 to get weekdays and a holdout by time", quote(c.name), c.max)
+		d.tell("%s has a spreadsheet's day numbers, such as %.8g, and is read as plain numbers; write dates such as 2026-04-08 to get weekdays too", quote(c.name), c.max)
 	case c.roundedAmount(s):
 		f = f.asNumber()
 	case different <= 2:
@@ -167,6 +166,17 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 		f = f.asNumber()
 	}
 	return []field{f}, nil
+}
+
+// leaveUnread leaves out a column of numbers or containers that no field can read. The model may need it, so the user must agree.
+func (d *Draft) leaveUnread(f field, why string) field {
+	d.askOfUnread(f.of, "cannot be read, because "+why)
+	return f.leave("%s", why)
+}
+
+// askOfUnread asks about a column whose values are not read as what they seem to be.
+func (d *Draft) askOfUnread(c *column, finding string) {
+	d.askAboutFeature(c.name, typeCategorical, "%s. To leave it out: %s. To read its texts as categories", finding, typeFlag(c.name, typeDrop))
 }
 
 // givenFields makes fields of the type that the user has named.
@@ -242,30 +252,37 @@ func inBrackets(text string) bool {
 	return bracketed || sparseLike.MatchString(text)
 }
 
-// checkText remarks on a column that is read as text, although most of its values are numbers or dates.
+// checkText asks about a column that is read as text, although most of its values are numbers or dates.
 func (d *Draft) checkText(c *column) {
 	if remark := c.ambiguity(); remark != "" {
-		d.warn("%s", remark)
+		d.askOfUnread(c, strings.TrimPrefix(remark, quote(c.name)+" "))
 		return
 	}
 	if len(c.counts) <= fewValues || c.hint() == idHint {
 		return
 	}
-	var numbers, dates int
+	var numbers, amounts, dates int
 	first := c.distinct[:min(len(c.distinct), enough)]
 	for _, t := range first {
-		if dateLike(t) {
+		switch {
+		case dateLike(t):
 			dates++
-		} else if !math.IsNaN(number(t)) || decorated.MatchString(t) {
+		case decorated.MatchString(t):
+			amounts++
+		case !math.IsNaN(number(t)):
 			numbers++
 		}
 	}
 	switch {
-	case 10*(numbers+dates) < 9*len(first):
-	case dates == 0:
+	case 10*(numbers+amounts+dates) < 9*len(first):
+	case amounts > 0:
+		d.askOfUnread(c, "has amounts in several currencies, or without a sure decimal point ("+c.examples()+"): write plain numbers in one unit")
+	case dates == 0 && c.hint() == amountHint:
+		d.askOfUnread(c, fmt.Sprintf("has numbers, but also texts such as %.24q: write plain numbers, and leave the other cells empty", c.notNumber()))
+	case dates == 0: // codes, such as those of tickets, look like this too
 		d.warn("%s is read as text, not as numbers, because of values such as %.24q; if it has amounts, write them as plain numbers", quote(c.name), c.notNumber())
 	case !c.every(dateLike):
-		d.warn("%s is read as text, not as dates, because of values such as %.24q; write all as dates, also a spreadsheet's day numbers", quote(c.name), c.failing(dateLike))
+		d.askOfUnread(c, fmt.Sprintf("has dates, but also values such as %.24q: write all as dates, also a spreadsheet's day numbers", c.failing(dateLike)))
 	}
 }
 

@@ -79,7 +79,7 @@ func TestChangesThatLeaveTheJobAlone(t *testing.T) {
 			changed.Train.Rows = append(changed.Train.Rows, change(row)...)
 		}
 		got := jobFor(t, changed, o)
-		if !strings.HasSuffix(got, want[strings.Index(want, "spec:"):]) || strings.Contains(got, "duplicates") != strings.HasPrefix(name, "copies") {
+		if !strings.HasSuffix(got, want[strings.Index(want, "spec:"):]) || strings.Contains(got, "warning") {
 			t.Errorf("%s: got\n%s\nwant\n%s", name, got, want)
 		}
 	}
@@ -165,9 +165,9 @@ func TestWhatTheJobSaysOfItsData(t *testing.T) {
 		{"one currency sign", "y price", `price, type: numeric;warning.*\$5`, price("$5")},
 		{"one decimal comma", "y price", `decimal: ",";!warning`, price("1,5")},
 		{"currency signs", "y price", `price, type: numeric, .*forms: "amount:€";!warning`, func(r *rand.Rand, i int) []any { return []any{i % 2, fmt.Sprint(r.IntN(90), " €")} }},
-		{"totals", "y a", "last record.*totals;!positive_label", func(_ *rand.Rand, i int) []any { return []any{either(i == 1999, 999, i%2), i % 7} }},
-		{"day numbers", "y date", "day numbers;date, type: numeric", func(_ *rand.Rand, i int) []any { return []any{i % 2, 46000 + i/50*7} }},
-		{"some day numbers", "y date", `not as dates.*"46000"`, func(_ *rand.Rand, i int) []any { return []any{i % 2, either(i < 9, 46000, day(i/10))} }},
+		{"totals", "y a", "question: .*last record.*totals;!positive_label", func(_ *rand.Rand, i int) []any { return []any{either(i == 1999, 999, i%2), i % 7} }},
+		{"day numbers", "y date", "day numbers;date, type: numeric;holdout: {column: date;!warning", func(_ *rand.Rand, i int) []any { return []any{i % 2, 46000 + i/50*7} }},
+		{"some day numbers", "y date", `question: "date" has dates, but.*"46000"`, func(_ *rand.Rand, i int) []any { return []any{i % 2, either(i < 9, 46000, day(i/10))} }},
 		{"int8 vectors", "y v one", "name: v, size: 4, transform: standard;name: one", func(r *rand.Rand, i int) []any {
 			return []any{i % 2, []int8{int8(r.Int()), int8(r.Int()), int8(r.Int()), int8(r.Int())}, 1}
 		}},

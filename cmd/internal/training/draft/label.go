@@ -8,6 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -264,16 +265,18 @@ func some(all []string, most int) string {
 // vouched for the values by --type.
 func (d *Draft) checkLabel(l *label, typed bool) {
 	if lack := len(l.texts) - l.present; lack > 0 {
-		what, advice := "", "remove them, or set max_bad_records"
-		if d.hasTasks() {
-			advice = "its task skips them"
-		}
+		what := ""
 		if mark := cmp.Or(l.marks...); mark != "" {
 			if what = fmt.Sprintf(", as %.24q counts as missing", mark); !l.numeric() {
 				what += fmt.Sprintf(" (--type %s=categorical makes it a class)", quote(l.name))
 			}
 		}
-		d.warn("%d of the %d records looked at have no label in %s%s; %s", lack, len(l.texts), quote(l.name), what, advice)
+		found := fmt.Sprintf("%d of the %d records looked at have no label in %s%s", lack, len(l.texts), quote(l.name), what)
+		if d.hasTasks() {
+			d.tell("%s; its task skips them", found)
+		} else {
+			d.warn("%s; remove them, or set max_bad_records", found)
+		}
 	}
 	if typed {
 		return
@@ -283,15 +286,16 @@ func (d *Draft) checkLabel(l *label, typed bool) {
 	}
 }
 
-// checkLater looks for labels in validation that the task does not expect. later may be nil.
-func (d *Draft) checkLater(l *label, later *column) {
+// checkLater looks for labels in validation that the task does not expect. later may be nil, and positive is --positive-label.
+func (d *Draft) checkLater(l *label, later *column, positive string) {
 	switch {
 	case later == nil:
 	case l.regression() && later.min < 0:
 		l.task.Loss = "" // only the squared loss takes negative labels
-	case l.task.Type == model.Binary && len(l.counts) == 2 && !l.numeric() && l.positive != "":
+	case l.task.Type == model.Binary && len(l.counts) == 2 && !l.numeric() && l.positive != "" && (l != d.label || positive == ""):
 		if t := later.failing(func(t string) bool { return l.counts[t] > 0 }); t != "" {
-			d.warn("the label %.40q occurs only in validation, and counts as negative; --type %s=categorical makes it a class", t, quote(l.name))
+			const third = "has the value %.40q only in validation. If it is a negative: --positive-label %s. If it is a class: %s"
+			d.askAbout(l.name, third, t, text.Shell(l.positive), typeFlag(l.name, typeCategorical))
 		}
 	}
 }

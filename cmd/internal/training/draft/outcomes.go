@@ -9,6 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -45,7 +46,6 @@ func (d *Draft) findAction(columns []*column, o Options) (err error) {
 	}
 	if d.outcome == nil && action != nil && action.flag() {
 		d.outcome = outcomeOf(action)
-		d.outcome.guessed = !given
 	}
 	if d.outcome != nil {
 		e.Action = d.outcome.name
@@ -153,11 +153,10 @@ func (d *Draft) describeOutcome() {
 		positive[i] = quote(action)
 	}
 	const advice = "--label and --positive-label choose others, and --column action= counts all events"
-	remark := fmt.Sprintf("label %s: only the events with %s are positive interactions; %s", quote(d.outcome.name), some(positive, fewValues), advice)
+	d.tell("label %s: only the events with %s are positive interactions; %s", quote(d.outcome.name), some(positive, fewValues), advice)
 	if d.outcome.guessed {
-		d.warn("%s", remark)
-	} else {
-		d.remarks = append(d.remarks, remark)
+		const unsure = "has the values %s, and may say which events are positive interactions. If so: --label %s --positive-label VALUE. If all events are positive: --column action="
+		d.askAbout(d.outcome.name, unsure, d.outcome.examples(), text.Shell(d.outcome.name))
 	}
 }
 

@@ -71,7 +71,8 @@ func TestNoColumnOfALogIsDroppedInSilence(t *testing.T) {
 		"counted clicks":  {logWith("clicks", "0", "0", "0", "1", "2"), events, []string{`"0": 0`, `"2": 1`}},
 		"thumbs":          {logWith("rating", "like", "dislike"), events, []string{"like: 1", "dislike: never"}},
 		"votes":           {logWith("feedback", "1", "-1", "2"), events, []string{`"-1": 0`, `"2": 1`}},
-		"unnamed flag":    {logWith("read", "true", "false"), events, []string{"warning: label read", `"false": 0`}},
+		"unnamed flag":    {logWith("read", "true", "false"), events, []string{"refused: ", "--label read --positive-label VALUE"}},
+		"confirmed flag":  {logWith("read", "true", "false"), Options{Events: true, Label: "read"}, []string{`"false": 0`}},
 		"flag and action": {logWith("event,promo", "view,0", "cart,1", "buy,1"), events, []string{"action: event", "left out promo: all events", "hist_action"}},
 		"two labels":      {logWith("clicked,purchased", "0,0", "1,0", "1,1"), events, []string{"refused: both"}},
 		"chosen label":    {logWith("clicked,purchased", "0,0", "1,0", "1,1"), Options{Events: true, Label: "purchased"}, []string{"action: purchased", "left out clicked"}},
@@ -79,7 +80,7 @@ func TestNoColumnOfALogIsDroppedInSilence(t *testing.T) {
 		"rating":          {logWith("rating", "1", "3", "4", "5"), events, []string{"all ratings count", `--positive-label ">= 4"`, "!action:"}},
 		"high ratings":    {logWith("rating", "1", "3.5", "4", "5"), Options{Events: true, Label: "rating", Positive: ">= 4"}, []string{`"3.5": 0`, `"4": 1`}},
 		"no time":         {"user,artist,plays\n" + untimed.String(), Options{}, []string{"events: {user: user, item: artist}", "left out plays: an event counts the same", "repeats: false"}},
-		"counter":         {"user,item,time\n" + counted.String(), Options{}, []string{"warning: time counts as no time", "events: {user: user, item: item}"}},
+		"counter":         {"user,item,time\n" + counted.String(), Options{}, []string{"left out time: it counts as no time", "events: {user: user, item: item}"}},
 		"longer name":     {strings.Replace(logWith("device", "a", "b", "c", "d", "e", "f"), "item_id", "clicked_item_id", 1), Options{}, []string{"item: clicked_item_id"}},
 		"unknown names":   {"who,what,when\n" + counted.String(), Options{}, []string{"refused", "--events", "--column"}},
 	} {

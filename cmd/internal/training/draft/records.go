@@ -54,7 +54,7 @@ var totalWord = regexp.MustCompile(`(?i)^(grand )?(totals?|sum):?$`)
 
 // skipTotals finds a row of totals below or above a spreadsheet's records: it says so and has a column's largest number, or
 // it has the sum of a column.
-func (d *Draft) skipTotals(columns []*column) {
+func (d *Draft) skipTotals(columns []*column, types map[string]string) {
 	n := len(columns[0].texts)
 	for i, r := range []int{n - 1, 0} {
 		says := slices.ContainsFunc(columns, func(c *column) bool { return totalWord.MatchString(c.texts[r]) && c.counts[c.texts[r]] == 1 })
@@ -71,7 +71,10 @@ func (d *Draft) skipTotals(columns []*column) {
 			return says || terms > fewValues && math.Abs(sum-c.max) < 1e-4*c.max
 		})
 		if at >= 0 {
-			d.warn("the %s record looks like a row of totals, with %s in %s; remove it before training", [...]string{"last", "first"}[i], columns[at].texts[r], quote(columns[at].name))
+			if c := columns[at]; types[c.name] == "" {
+				const totals = "has %s in the %s record, which looks like a row of totals. If it is one, remove it. If it is a record: %s"
+				d.askAbout(c.name, totals, c.texts[r], [...]string{"last", "first"}[i], typeFlag(c.name, typeNumeric))
+			}
 			keepRecords(columns, func(record int) bool { return record != r })
 			return
 		}
@@ -123,7 +126,6 @@ func (d *Draft) skipDuplicates(columns []*column, types map[string]string) {
 	if byChance := n - combined(n, features).values; 2*byChance > equal {
 		return
 	}
-	d.warn("%d of the %d records looked at are duplicates of others; fields are chosen without them, but training counts each, so remove them unless they are separate events", n-whole.values, n)
 	seen := make([]bool, whole.values)
 	keepRecords(columns, func(r int) (first bool) {
 		first, seen[whole.codes[r]] = !seen[whole.codes[r]], true

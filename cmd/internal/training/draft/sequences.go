@@ -104,7 +104,7 @@ func (d *Draft) findSequences() {
 		}
 		pad := first.padding()
 		if d.fields[i].Padding = pad; pad != "" {
-			d.warn("%s is padded with %.24q, so the job skips these events; if that is a real id, remove the field's padding", quote(first.Name), pad)
+			d.tell("%s is padded with %.24q, so the job skips these events; if that is a real id, remove the field's padding", quote(first.Name), pad)
 		}
 		for k := i; k < len(d.fields); k++ {
 			f := &d.fields[k]

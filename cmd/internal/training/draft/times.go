@@ -72,6 +72,21 @@ func (d *Draft) checkTimes(c *column) {
 // dayNumbers reports whether the values could be a spreadsheet's dates, from 1927 to 2064.
 func (c *column) dayNumbers() bool { return c.numeric() && c.min >= 10_000 && c.max < 60_000 }
 
+// spreadsheetDates reports whether the name, too, says that the values are such dates.
+func (c *column) spreadsheetDates() bool {
+	return c.dayNumbers() && c.named("date", "datetime", "timestamp", "dt", "day", "at") && c.hint() == noHint
+}
+
+// dayClock returns the first column of a spreadsheet's dates that can be the time of the records, or nil.
+func dayClock(columns []*column, skip func(*column) bool) *column {
+	for _, c := range columns {
+		if !skip(c) && c.spreadsheetDates() && (&clock{column: c, seconds: mapped(c, nil, number)}).objection(columns, skip) == "" {
+			return c
+		}
+	}
+	return nil
+}
+
 // timeFormat returns the job.Field.TimeFormat that all values have, such as 20260408 or 26040813, or "".
 func (c *column) timeFormat() string {
 	for _, format := range job.TimeFormats() {

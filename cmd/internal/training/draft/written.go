@@ -98,12 +98,12 @@ func unambiguous(text string) bool {
 	return ok
 }
 
-// findDates replaces the columns of dates by their ISO 8601 spelling, and sets d.DateOrder if one needs it. If both
-// orders fit, it takes the one by which the dates are closer together, and says so in the returned remark.
-func findDates(columns []*column, d *job.Data) (remark string) {
+// findDates replaces the columns of dates by their ISO 8601 spelling, and sets the date order if one needs it. If both
+// orders fit, it takes the one by which the dates are closer together.
+func (d *Draft) findDates(columns []*column) {
 	for i, c := range columns {
-		orders := []string{d.DateOrder}
-		if d.DateOrder == "" {
+		orders := []string{d.data.DateOrder}
+		if d.data.DateOrder == "" {
 			orders = append(orders, job.MonthFirst, job.DayFirst)
 		}
 		var fitting []string
@@ -114,17 +114,16 @@ func findDates(columns []*column, d *job.Data) (remark string) {
 				continue
 			}
 			if span := iso.span(); span < least || fitting == nil {
-				columns[i], least, d.DateOrder = iso, span, order
+				columns[i], least, d.data.DateOrder = iso, span, order
 			}
 			if fitting = append(fitting, order); order == orders[0] {
 				break
 			}
 		}
 		if len(fitting) > 1 {
-			remark = fmt.Sprintf("the dates of %s fit both orders of day and month: check date_order", quote(c.name))
+			d.warn("the dates of %s fit both orders of day and month: check date_order", quote(c.name))
 		}
 	}
-	return remark
 }
 
 // asDates returns the column with its dates in the one spelling that sorts as they do, or nil unless all values are dates.

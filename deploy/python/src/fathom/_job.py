@@ -175,6 +175,7 @@ def prepare(
     splits = {name: _data.files(split, tables / f"{name}.arrow") for name, split in given.items() if split is not None}
     guesses = {"label": label, "type": types, "group": group} | {name: options.pop(name, None) for name in (*READING, "events", "clock")}
     guesses["column"] = options.pop("columns", None)
+    guesses["label_delay"] = options.pop("label_delay", None)
     named = {"data.weight": weight, "train.epochs": epochs, "train.seed": seed, "metadata.name": name}
     named |= network(**{key: options.pop(key, None) for key in NETWORK})
     if isinstance(holdout := merged(settings).get("spec.data.holdout"), Mapping) and not holdout.keys() & {"column", "group"}:
