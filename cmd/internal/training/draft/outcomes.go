@@ -67,7 +67,7 @@ func namedOutcome(columns []*column, name, positive string) (*outcome, error) {
 	if l.task.Type != model.Binary {
 		return nil, fmt.Errorf("the label of an event log says which events are positive interactions, and %q has the values %s: name the positive ones with --positive-label", l.name, l.examples())
 	}
-	return &outcome{l.column, l.test(), l.guessed}, nil
+	return &outcome{column: l.column, positive: l.test()}, nil
 }
 
 // guessOutcome returns the label that a table would have, or nil. Beside an action, only a name makes a label.

@@ -73,7 +73,7 @@ func findDecimal(columns []*column, d *job.Data) {
 		}
 		switch points := c.withPoints(); {
 		case d.Decimal != "," && c.every(grouped.MatchString):
-			c.unusable = "its commas may separate thousands: remove them, or pass --decimal , if they are decimal commas"
+			c.unusable = "its commas may separate thousands: pass --decimal . if they do, or --decimal , if they are decimal commas"
 		case !points.numeric():
 		case !delimited || d.Decimal == ".":
 			c.unusable = `numbers with decimal commas, which need a CSV file and decimal: ","`

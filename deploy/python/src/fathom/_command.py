@@ -24,7 +24,7 @@ STOP_SECONDS = 20
 WARNINGS_REMEMBERED = 1000
 
 # The flags of init that messages name, and their arguments.
-ARGUMENTS = {"type": "types", "column": "columns"} | {
+ARGUMENTS = {"type": "types", "column": "columns", "label-delay": "label_delay"} | {
     flag: flag.replace("-", "_")
     for flag in ["label", "positive-label", "clock", "events", "catalog", "weight", "group", "delimiter", "encoding", "decimal"]
 }

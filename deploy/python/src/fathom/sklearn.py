@@ -159,9 +159,10 @@ class _Estimator(BaseEstimator):
         names = dict(zip(getattr(self, "feature_names_in_", self._columns), self._columns, strict=True))
         types |= {names.get(name, name): kind for name, kind in (self.types or {}).items()}
         data = table if weight else table.drop_columns(WEIGHT)
-        self.model_ = train(
-            data, LABEL, valid=valid, weight=weight, types=types, settings=settings, budget=self.budget, progress=False, _every_column=True
-        )
+        options: Json = {"budget": self.budget, "progress": False, "_every_column": True}
+        if held:  # the caller has chosen the splits, and could not answer a question about late labels
+            options["label_delay"] = 0
+        self.model_ = train(data, LABEL, valid=valid, weight=weight, types=types, settings=settings, **options)
         losses = self.model_.feature_importance() if self.model_.result.get("feature_importance") else self._permuted(table)
         shares = dict.fromkeys(self._columns, 0.0)
         for path, loss in losses.items():
