@@ -290,7 +290,7 @@ type predicted struct {
 func predictJSON(t *testing.T, args ...string) (p predicted) {
 	t.Helper()
 	code, out, errs := command(t, nil, append([]string{"predict", "-o", "json"}, args...)...)
-	if code != 0 || errs != "" {
+	if code != 0 || len(eventTexts(t, errs, "warning")) != strings.Count(errs, "\n") {
 		t.Fatalf("predict %v: code %d\n%s", args, code, errs)
 	}
 	if err := json.Unmarshal([]byte(out), &p); err != nil {

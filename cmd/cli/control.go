@@ -98,7 +98,7 @@ func (a *app) withIdentity(f *controlFlags, do func(client.API, *identity.Source
 	}
 	if self != nil {
 		if warning := expiry(self.Certificate(), a.now()); warning != "" {
-			fmt.Fprintf(a.err, "%s: %s\n", self.Dir(), warning)
+			a.warnf("%s: %s", self.Dir(), warning)
 		}
 	}
 	c, err := a.dial(addrs, self)

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"fmt"
-
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/proto/fault"
 )
@@ -18,8 +16,8 @@ func checkCPU() error {
 // beginComputing is checkCPU for a command whose time goes into the kernels. It also warns if these are slow.
 func (a *app) beginComputing() error {
 	err := checkCPU()
-	if warning := slowCPU(); err == nil && warning != "" {
-		fmt.Fprintln(a.err, "warning:", warning)
+	if err == nil {
+		a.warn(slowCPU())
 	}
 	return err
 }

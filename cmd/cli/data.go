@@ -192,7 +192,7 @@ func (a *app) proposeFields(ctx context.Context, d job.Data, o output) error {
 		return err
 	}
 	if o == outputJSON {
-		found, err := dataset.Inspect(ctx, d, process.NewLogger(a.err, slog.LevelWarn))
+		found, err := dataset.Inspect(ctx, d, a.warningLog())
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/diagnose"
-	"github.com/fathom-train/fathom/cmd/internal/platform/process"
 	"github.com/fathom-train/fathom/cmd/internal/training/draft"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -97,7 +95,7 @@ func (a *app) diagnoseData(ctx context.Context, f *diagnoseFlags, args []string)
 	if err != nil {
 		return err
 	}
-	data, err := dataset.OpenScoring(ctx, asTrained(d), "train", process.NewLogger(a.err, slog.LevelWarn))
+	data, err := dataset.OpenScoring(ctx, asTrained(d), "train", a.warningLog())
 	if err != nil {
 		return err
 	}
@@ -141,7 +139,7 @@ func (a *app) describedData(ctx context.Context, f *diagnoseFlags, args []string
 	if err != nil {
 		return job.Data{}, err
 	}
-	printEscaped(a.err, append(made.Summary(), "fathom init writes a job with these settings"))
+	a.tellGuesses(append(made.Summary(), "fathom init writes a job with these settings"))
 	j, err := job.Parse("job.yaml", made.YAML("diagnosis"), nil)
 	if err != nil {
 		return job.Data{}, fmt.Errorf("the job that was made is not valid, which is a bug in fathom: %w", err)
@@ -237,13 +235,11 @@ func (a *app) judging(ctx context.Context, f *predictFlags, j *job.Job, most int
 	if err != nil {
 		return nil, err
 	}
-	data, err := dataset.OpenScoring(ctx, d, split, process.NewLogger(a.err, slog.LevelWarn))
+	data, err := dataset.OpenScoring(ctx, d, split, a.warningLog())
 	if err != nil {
 		return nil, err
 	}
 	defer data.Close() // read only
-	if warning := data.LearnedWarning(j, split, f.split != ""); warning != "" {
-		fmt.Fprintln(a.err, "warning:", warning)
-	}
+	a.warn(data.LearnedWarning(j, split, f.split != ""))
 	return probe.Read(ctx, data, split, most)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 
 	"github.com/spf13/cobra"
 
@@ -148,7 +147,7 @@ func (a *app) openVectors(ctx context.Context, f *predictFlags, place, field str
 		err = a.checkOut(ctx, f.out, d)
 	}
 	if err == nil {
-		v, err = predict.NewVectors(ctx, model, j, d, field, slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn})))
+		v, err = predict.NewVectors(ctx, model, j, d, field, a.warningLog())
 		if err != nil {
 			err = fault.Input(err)
 		}
@@ -183,7 +182,7 @@ func (a *app) align(ctx context.Context, v *predict.Vectors, place, to string) e
 	}
 	fmt.Fprintf(a.err, "similarity of the %s embeddings that both models have: %.2f after alignment, %.2f before (1 means identical)\n", show.Grouped(frame.Common), frame.After, frame.Before)
 	if frame.After < agreeing {
-		fmt.Fprintln(a.err, "the embeddings are too different to share an index: rebuild the index, or warm-start from the earlier model with lower learning rates (spec.from)")
+		a.warn("the embeddings are too different to share an index: rebuild the index, or warm-start from the earlier model with lower learning rates (spec.from)")
 	}
 	return nil
 }

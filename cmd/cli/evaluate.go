@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"math"
 	"path/filepath"
 	"slices"
@@ -18,7 +17,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/worker/analysis/explain"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -142,9 +140,7 @@ func (a *app) evaluate(ctx context.Context, f *evaluateFlags) (err error) {
 		return err
 	}
 	err = cmp.Or(writeEvaluation(to, r, f.format), to.Flush())
-	for _, warning := range r.Warnings {
-		fmt.Fprintln(a.err, "warning:", text.Line(warning))
-	}
+	a.warn(r.Warnings...)
 	return errors.Join(err, done(err))
 }
 
@@ -202,8 +198,7 @@ func (a *app) withPredictions(ctx context.Context, f *evaluateFlags, location st
 	if err := f.show(ctx, &d, split, shown); err != nil {
 		return err
 	}
-	log := slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	p, err := predict.New(ctx, models, d, split, predict.Options{Log: log, Reported: f.split})
+	p, err := predict.New(ctx, models, d, split, predict.Options{Log: a.warningLog(), Reported: f.split})
 	if err != nil {
 		return err
 	}

@@ -131,6 +131,9 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 				if err := deliver(cmd.Context(), to, export.ManifestName, err); err != nil {
 					return err
 				}
+				if fitted, err := report.BudgetOf(m); err == nil { // tellArtifact reports the error
+					a.warn(fitted.Warning())
+				}
 				return a.tellArtifact(f.output, to.Name, m, found)
 			})
 		},

@@ -131,7 +131,7 @@ func (a *app) changeFollower(ctx context.Context, c client.API, was *proto.Follo
 	is, err := c.Follow(ctx, r)
 	for _, l := range slices.Backward(is.GetLinks()) {
 		if l.GetState() == "trained" {
-			a.warnOf(warnings[l.GetNumber()])
+			a.warn(warnings[l.GetNumber()])
 			break
 		}
 	}

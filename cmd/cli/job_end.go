@@ -8,7 +8,6 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/proto/text"
 )
 
 // A job with a model store has ended when the store has taken or refused its model, whichever command waits for it.
@@ -34,7 +33,7 @@ func (a *app) awaitPublication(ctx context.Context, c client.API, done *proto.Jo
 		}
 		done.Publication = s.GetPublication()
 		if why := s.GetPublication().GetError(); why != "" && why != w.trouble {
-			fmt.Fprintf(a.err, "%s: publishing has failed, and is tried again: %s\n", done.GetJob(), text.Line(why))
+			a.warnf("%s: publishing has failed, and is tried again: %s", done.GetJob(), why)
 		}
 		if model, err = w.look(s.GetPublication(), time.Now()); model != "" || err != nil {
 			return model, err

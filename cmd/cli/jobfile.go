@@ -89,10 +89,10 @@ func (a *app) jobText(path string) ([]byte, error) {
 	return text, nil
 }
 
-// tellOf prints notices about a job.
-func (a *app) tellOf(j *job.Job, notices []string) {
-	for _, notice := range notices {
-		fmt.Fprintf(a.err, "%s: %s\n", j.Metadata.Name, notice)
+// tellOf warns of a job's settings.
+func (a *app) tellOf(j *job.Job, warnings []string) {
+	for _, warning := range warnings {
+		a.warnf("%s: %s", j.Metadata.Name, warning)
 	}
 }
 

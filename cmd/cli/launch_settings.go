@@ -22,7 +22,7 @@ func (a *app) readWithFlags(cmd *cobra.Command, path string, f *manifestFlags) e
 	l.Publish, l.Follow, l.NewOnly, l.ForcePublish = f.job.publish, f.job.follow, f.job.newOnly, f.job.force
 	l.KeepModels = int(min(f.job.keep, math.MaxInt32))
 	s, err := a.sourceFor(path, f.job.settings(), &f.job)
-	printEscaped(a.err, s.Guesses)
+	a.tellGuesses(s.Guesses)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (a *app) readWithFlags(cmd *cobra.Command, path string, f *manifestFlags) e
 		return fault.Input(errors.New("a follower keeps the guesses for a short job in its model store: give --follow and --publish as flags, or write a whole job with fathom init"))
 	}
 	for _, name := range takeSettings(cmd, l, r.Spec.Launch) {
-		fmt.Fprintf(a.err, "spec.launch.%s is ignored: only the operator obeys it\n", name)
+		a.warnf("spec.launch.%s is ignored: only the operator obeys it", name)
 	}
 	f.Labels = r.Metadata.Labels
 	f.Patches, err = f.site.patches()

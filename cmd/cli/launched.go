@@ -103,6 +103,9 @@ func (a *app) launchedStatus(ctx context.Context, f *controlFlags, job string) e
 		if err != nil {
 			return err
 		}
+		if state.Over() && !client.Ended(s.GetPhase()) {
+			a.warnf("the workers' Job has ended, and job %s has not: fathom launch recreates it", s.GetJob())
+		}
 		if f.output == outputJSON {
 			return writeJSON(a.out, struct {
 				report.Status
@@ -110,13 +113,12 @@ func (a *app) launchedStatus(ctx context.Context, f *controlFlags, job string) e
 				NodeWarnings []launch.Warning   `json:"node_warnings,omitempty"`
 			}{report.StatusOf(s), state.Components, warnings})
 		}
-		if state.Over() && !client.Ended(s.GetPhase()) {
-			fmt.Fprintf(a.err, "the workers' Job has ended, and job %s has not: fathom launch recreates it\n", s.GetJob())
-		}
 		return a.printStatus(f.output, s)
 	})
-	if err != nil && f.output == outputJSON {
-		printWarnings(a.err, warnings) // they may be why no coordinator answers
+	if f.output == outputJSON { // also if no coordinator answers, which they may explain
+		for _, warning := range warnings {
+			a.warn(strings.Join(append([]string{warning.Text}, warning.Commands...), "\n  "))
+		}
 	}
 	return kubeError(err)
 }

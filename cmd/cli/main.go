@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
@@ -62,6 +63,8 @@ type app struct {
 	plugin bool
 	// args is the command line.
 	args []string
+	// outputFlag is the flag -o of the command that is running, or nil if it has none.
+	outputFlag *pflag.Flag
 	// looking is the context in which the command looks at its data, or nil for that of interrupts.
 	looking context.Context
 	// resident is nil except in fathom resident.
@@ -147,6 +150,7 @@ func (a *app) markStarted(c *cobra.Command, started *bool) {
 	if work := c.RunE; work != nil {
 		c.RunE = func(cmd *cobra.Command, args []string) error {
 			*started = true
+			a.outputFlag = cmd.Flag("output")
 			a.interrupts.patient.Store(c.GroupID == "process" || c.GroupID == "kubernetes" || c.Name() == "serve")
 			if err := a.warnOfRepeats(cmd); err != nil {
 				return err

@@ -95,14 +95,14 @@ new name, and the coordinators delete the old one.`,
 			r, err := j.Render(namespace)
 			if errors.Is(err, launcher.ErrNoCheckpointPlace) {
 				// The printed objects may still be edited, as by Kustomize.
-				fmt.Fprintf(a.err, "warning: the job will not start as it is printed, because %v\n", err)
+				a.warnf("the job will not start as it is printed, because %v", err)
 			} else if err != nil {
 				return err
 			}
 			objects := r.Objects
 			a.tellOf(j.Job, r.Job.Idle(j.Launch.TrainRows))
 			if service := manifest.DigitService(objects); service != "" {
-				fmt.Fprintf(a.err, "%s: Kubernetes before 1.36 wants a letter at the beginning of a Service's name; --set metadata.name=NAME gives the job another one\n", service)
+				a.warnf("%s: Kubernetes before 1.36 wants a letter at the beginning of a Service's name; --set metadata.name=NAME gives the job another one", service)
 			}
 			return a.printObjects(objects)
 		},

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/export"
@@ -19,7 +18,7 @@ func (a *app) openSingle(ctx context.Context, location string) (*export.Artifact
 		return nil, nil, err
 	}
 	if r.Single != r.Model {
-		fmt.Fprintln(a.err, "this needs a single model, so it uses the tuning's best trial and not its ensemble")
+		a.warn("this needs a single model, so it uses the tuning's best trial and not its ensemble")
 	}
 	return artifact.OpenSingle(ctx, r.Single)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -167,10 +166,9 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 	if err != nil {
 		return err
 	}
-	log := slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	kept := cmp.Or(a.resident, &resident{})
 	o := predict.Options{Format: f.format, Keep: f.keep, Formulas: predict.Formulas{Escape: f.escapeFormulas}, Part: part,
-		Reported: f.split, Explain: f.explain, Background: background, Log: log, Before: kept.scorer}
+		Reported: f.split, Explain: f.explain, Background: background, Log: a.warningLog(), Before: kept.scorer}
 	if d.Events != nil && f.split == "" {
 		pairs := &completer{resident: a.resident, model: f.model}
 		defer func() { err = errors.Join(err, pairs.close()) }()
@@ -195,6 +193,7 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 			fmt.Fprintln(a.err, text.Lines(l))
 		}
 	}
+	a.warn(scorer.Warnings()...)
 	return nil
 }
 

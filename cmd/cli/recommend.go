@@ -176,13 +176,9 @@ func (a *app) retrieve(ctx context.Context, f *predictFlags, catalog []string, w
 		fmt.Fprintf(a.err, "%s of them got popular items, because the model knows neither their id nor an item of their history\n", show.Grouped(r.Strangers))
 	}
 	if r.Unmatched > 0 {
-		fmt.Fprintf(a.err, "warning: in %s records, %s\n", show.Grouped(r.Unmatched), r.Model.StrangerWarning())
+		a.warnf("in %s records, %s", show.Grouped(r.Unmatched), r.Model.StrangerWarning())
 	}
-	if warning := r.Unfilled.Warning(r.Model); warning != "" {
-		r.Warnings = append(r.Warnings, warning)
-	}
-	for _, w := range r.Warnings {
-		fmt.Fprintln(a.err, "warning:", w)
-	}
+	a.warn(r.Warnings...)
+	a.warn(r.Unfilled.Warning(r.Model))
 	return nil
 }

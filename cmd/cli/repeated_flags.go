@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,7 +21,7 @@ func (a *app) warnOfRepeats(cmd *cobra.Command) error {
 		_, list := f.Value.(pflag.SliceValue)
 		several := list || f.Annotations[addsUp] != nil || strings.HasPrefix(f.Value.Type(), "stringTo")
 		if before, repeated := last[f.Name]; repeated && before != value && !several && !warned[f.Name] {
-			fmt.Fprintf(a.err, "warning: --%s takes one value and was given different ones, so only the last counts\n", f.Name)
+			a.warnf("--%s takes one value and was given different ones, so only the last counts", f.Name)
 			warned[f.Name] = true
 		}
 		last[f.Name] = value

@@ -95,7 +95,7 @@ func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, m
 // shrink writes a trained model within a serving budget.
 func (a *app) shrink(ctx context.Context, model, dir string, o budget.Options) (*export.Manifest, error) {
 	if r, err := artifact.Resolve(ctx, model); err == nil && r.Single != r.Model { // Shrink reports an error
-		fmt.Fprintln(a.err, "a budget is for a single model, so this uses the tuning's best trial and not its ensemble")
+		a.warn("a budget is for a single model, so this uses the tuning's best trial and not its ensemble")
 	}
 	return budget.Shrink(ctx, model, dir, o)
 }

@@ -128,7 +128,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if f.job.from != "" && f.restore != "" {
 				return fault.Input(errors.New("--restore continues with the same data, --from with other data: give one of them"))
 			}
-			if err := f.job.findModel(cmd.Context(), func(format string, args ...any) { a.tellRun(&f, format, args...) }); err != nil {
+			if err := f.job.findModel(cmd.Context(), a.warnf); err != nil {
 				return err
 			}
 			sets := f.job.settings()
@@ -143,16 +143,14 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if err != nil {
 				return err
 			}
-			for _, guess := range source.Guesses {
-				a.tellRun(&f, "%s", text.Line(guess))
-			}
+			a.tellGuesses(source.Guesses)
 			if f.compare {
 				if err := train.CheckCompare(j); err != nil {
 					return fault.Input(err)
 				}
 			}
 			if notice := j.Coupled(given); notice != "" {
-				a.tellRun(&f, "%s: %s", j.Metadata.Name, notice)
+				a.warnf("%s: %s", j.Metadata.Name, notice)
 			}
 			if train.OneServer(j, given) && f.verbose {
 				a.tellRun(&f, "%s: one parameter server, because copies on the same disk protect nothing; --replicas 3 makes three", j.Metadata.Name)
@@ -260,7 +258,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 		p = append(p, events)
 		defer func() {
 			if lost := events.Err(); lost != nil { // the model does not depend on it
-				tell("%s: events for TensorBoard are missing: %v", j.Metadata.Name, lost)
+				a.warnf("%s: events for TensorBoard are missing: %v", j.Metadata.Name, lost)
 			}
 		}()
 	}
@@ -300,7 +298,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 			err = h.Write(filepath.Join(dir, hashes.File))
 		}
 		if err != nil {
-			tell("%s: the state hashes are not kept: %v", j.Metadata.Name, err)
+			a.warnf("%s: the state hashes are not kept: %v", j.Metadata.Name, err)
 		}
 		return nil
 	})
@@ -332,7 +330,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	}
 	for _, r := range results {
 		if trouble := r.Checkpoints.Trouble(a.now()); trouble != "" {
-			tell("%s: %s", r.Job, trouble)
+			a.warnf("%s: %s", r.Job, trouble)
 		}
 	}
 	if f.output == outputText && !f.verbose {
@@ -362,7 +360,9 @@ func (a *app) tellsRoutine(f *runFlags) bool { return f.verbose || !f.once && !i
 // fitMemory is train.FitMemory for this machine.
 func (a *app) fitMemory(j *job.Job, f *runFlags, insist bool) {
 	said := train.FitMemory(j, ps.MachineMemory(), insist)
-	if said != "" && (a.tellsRoutine(f) || !strings.HasPrefix(said, train.Fits)) {
+	if said != "" && !strings.HasPrefix(said, train.Fits) {
+		a.warnf("%s: %s", j.Metadata.Name, said)
+	} else if said != "" && a.tellsRoutine(f) {
 		a.tellRun(f, "%s: %s", j.Metadata.Name, said)
 	}
 }

@@ -116,9 +116,7 @@ func (a *app) prepareFollowing(ctx context.Context, path string, sets []string, 
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, guess := range s.Guesses {
-		a.tellRun(f, "%s", text.Line(guess))
-	}
+	a.tellGuesses(s.Guesses)
 	stored, err := shortjob.ReadFollowed(dir)
 	if err != nil {
 		return nil, nil, err
@@ -197,6 +195,7 @@ func (a *app) storeFollowed(stored *shortjob.Followed, path string, s shortjob.W
 // tellEdited tells people and programs something about a job file in the working directory.
 func (a *app) tellEdited(f *runFlags, file, what string) error {
 	if f.output == outputJSON {
+		a.warn(file + " " + what)
 		return writeLine(a.out, follow.Event{Kind: "edited", File: file, Why: what})
 	}
 	a.tellRun(f, "%s %s", text.Line(shownPath(file)), what)
@@ -230,6 +229,7 @@ func (a *app) tellEventsUntil(ctx context.Context, c client.API, events *follow.
 				}
 			}
 			if o == outputJSON {
+				a.warn(e.Warnings()...)
 				if err := writeLine(a.out, e); err != nil {
 					return err
 				}

@@ -77,18 +77,21 @@ func (a *app) tellCaughtUp(ctx context.Context, f *proto.Follower, j *job.Job, d
 	if err != nil {
 		return err
 	}
+	var warnings []string
+	for _, file := range up.GetGrowing() {
+		warnings = append(warnings, fmt.Sprintf("%s: %s is still being written, and is left to the next run", f.GetName(), file))
+	}
+	for _, folder := range table.Abandoned {
+		warnings = append(warnings, fmt.Sprintf("%s: the job that wrote %s has died without a commit, so the files beside it count as they are: "+
+			"write them again, and delete that folder", f.GetName(), folder))
+	}
 	if o == outputJSON {
+		a.warn(warnings...)
 		if err := writeLine(a.out, caughtUpEvent{"caught_up", dir, f.GetModels(), f.GetNewest(), up.GetStuck(), up.GetGrowing(), table.Abandoned, stands.NewestDay}); err != nil {
 			return err
 		}
 	} else {
-		for _, file := range up.GetGrowing() {
-			fmt.Fprintf(a.out, "%s: %s is still being written, and is left to the next run\n", f.GetName(), text.Line(file))
-		}
-		for _, folder := range table.Abandoned {
-			fmt.Fprintf(a.out, "%s: the job that wrote %s has died without a commit, so the files beside it count as they are: write them again, and delete that folder\n",
-				f.GetName(), text.Line(folder))
-		}
+		printEscaped(a.out, warnings)
 		fmt.Fprintln(progress.Prose(a.out), followLine(f)+ageOf(stands.NewestDay, a.now()))
 	}
 	if up.GetStuckCount() == 0 {

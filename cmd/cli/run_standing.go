@@ -37,7 +37,7 @@ func (a *app) keepStanding(ctx context.Context, f *proto.Follower) caughtup.Stan
 		err = s.Write(ctx, f.GetModels())
 	}
 	if err != nil {
-		a.warnOf(fmt.Sprintf("the servers' metrics of this follower are not up to date: %v", err))
+		a.warnf("the servers' metrics of this follower are not up to date: %v", err)
 	}
 	return s
 }

@@ -169,7 +169,7 @@ func (a *app) keepRuns(j *job.Job, dir string, results []*report.Result, board *
 		err = errors.Join(err, runs.Keep(to, k))
 	}
 	if err != nil { // the model does not depend on it
-		fmt.Fprintf(a.err, "%s: not in the list of fathom runs: %s\n", j.Metadata.Name, text.Line(err.Error()))
+		a.warnf("%s: not in the list of fathom runs: %v", j.Metadata.Name, err)
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -53,7 +52,7 @@ func (a *app) storeCommand(use string, args cobra.PositionalArgs, short, more st
 			if err == nil && change != nil {
 				var warning string
 				warning, err = s.Changing(cmd.Context(), func() error { return change(cmd.Context(), s, args[1:]) })
-				a.warnOf(warning)
+				a.warn(warning)
 			}
 			if err != nil {
 				return err
@@ -90,11 +89,4 @@ func (a *app) tellVersions(o output, versions []artifact.Version) error {
 	}
 	a.printLines(show.Columns("lllll", rows))
 	return nil
-}
-
-// warnOf prints a warning, unless it is empty.
-func (a *app) warnOf(warning string) {
-	if warning != "" {
-		fmt.Fprintln(a.err, "warning:", warning)
-	}
 }

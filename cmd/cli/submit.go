@@ -29,7 +29,7 @@ func (a *app) newSubmit() *cobra.Command {
 			if err := flags.checkOnly(cmd, "keep-models", "new-only"); err != nil {
 				return err
 			}
-			if err := flags.findModel(cmd.Context(), func(format string, args ...any) { fmt.Fprintf(a.err, format+"\n", args...) }); err != nil {
+			if err := flags.findModel(cmd.Context(), a.warnf); err != nil {
 				return err
 			}
 			sets := flags.settings()
@@ -40,7 +40,7 @@ func (a *app) newSubmit() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			printEscaped(a.err, s.Guesses)
+			a.tellGuesses(s.Guesses)
 			j, given, err := train.ResolveJob(args[0], s.Text, s.Sets)
 			if err != nil {
 				return err
@@ -73,7 +73,7 @@ func (a *app) submitFollowing(ctx context.Context, path string, sets []string, f
 	if err != nil {
 		return err
 	}
-	printEscaped(a.err, s.Guesses)
+	a.tellGuesses(s.Guesses)
 	what, _, err := flags.followJob(path, s, false)
 	if err != nil {
 		return err
@@ -116,9 +116,7 @@ func (a *app) enqueue(ctx context.Context, c client.API, request *proto.SubmitRe
 	if err != nil {
 		return "", err
 	}
-	for _, warning := range reply.GetWarnings() {
-		printEscaped(a.err, []string{"warning: " + warning})
-	}
+	a.warn(reply.GetWarnings()...)
 	if reply.GetPublish() != request.GetPublish() {
 		return "", fmt.Errorf("job %s is submitted, but its coordinator is too old to publish it: export the model when it is done, or upgrade the cluster", reply.GetJob())
 	}

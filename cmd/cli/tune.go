@@ -116,7 +116,7 @@ func (a *app) beginTuning(path string, f *tuneFlags) (*tune.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	printEscaped(a.err, file.Guesses)
+	a.tellGuesses(file.Guesses)
 	s, err := tune.New(j, path, file.Text, file.Sets, f.pins)
 	if err != nil {
 		return nil, fault.Input(err)

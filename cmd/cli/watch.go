@@ -105,6 +105,7 @@ func (a *app) printFollowed(o output, r report.Outcome) error {
 // printResult writes a result in the wanted form.
 func (a *app) printResult(o output, r report.Outcome) error {
 	if o == outputJSON {
+		a.warn(report.WarningsOf(r)...)
 		return writeJSON(a.out, r)
 	}
 	fmt.Fprintln(a.out)

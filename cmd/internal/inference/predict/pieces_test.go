@@ -79,7 +79,7 @@ func written(t *testing.T, models *artifact.Models, d job.Data, o Options, cores
 	if err := p.Write(t.Context(), bufio.NewWriter(&out)); err != nil {
 		t.Fatal(err)
 	}
-	return out.String(), strings.Join(p.Summary(), "\n")
+	return out.String(), strings.Join(append(p.Summary(), p.Warnings()...), "\n")
 }
 
 func TestPredictionsDoNotDependOnTheCores(t *testing.T) {

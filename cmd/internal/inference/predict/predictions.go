@@ -279,13 +279,13 @@ func sameValues(reported, found map[string]float64) bool {
 	return maps.Equal(reported, found)
 }
 
-// Summary returns the metrics and warnings as lines of text.
+// Summary returns the metrics as lines of text.
 func (p *Predictions) Summary() (lines []string) {
 	line := fmt.Sprintf("%s: %s records", p.models.Name, show.Grouped(uint64(p.rows)))
 	if !p.labelled {
 		lines = append(lines, line+", no labels")
 	} else if q := report.Measured(p.result); len(q.Tasks) > 0 {
-		lines = slices.Concat([]string{line}, q.TaskLines(), q.Faults(scored))
+		lines = append([]string{line}, q.TaskLines()...)
 	} else {
 		if q.Samples < uint64(p.rows) {
 			line += fmt.Sprintf(", %s with a label", show.Grouped(q.Samples))
@@ -300,22 +300,30 @@ func (p *Predictions) Summary() (lines []string) {
 		line += q.Others(digits)
 		prediction, label := q.Calibration()
 		lines = append(lines, line, fmt.Sprintf("mean prediction %s, mean label %s", prediction, label))
-		lines = append(append(lines, q.Faults(scored)...), report.SegmentLines(p.worst)...)
+		lines = append(lines, report.SegmentLines(p.worst)...)
 	}
-	if warning := p.learned(); warning != "" {
-		lines = append(lines, "warning: "+warning)
-	}
-	for _, n := range p.notices() {
-		lines = append(lines, "data: "+n.String())
-	}
-	switch reported, same, ok := p.compare(); {
-	case ok && same:
+	if _, same, ok := p.compare(); ok && same {
 		lines = append(lines, "the score that was reported when it was trained, to the last bit")
-	case ok:
-		lines = append(lines, fmt.Sprintf("not the score reported when it was trained: %s records, AUC %s, log loss %s; are the data the same?",
-			show.Grouped(reported.Samples), digits(reported.AUC), digits(reported.LogLoss)))
 	}
 	return lines
+}
+
+// Warnings returns what is wrong with the metrics, and what is unusual in the data.
+func (p *Predictions) Warnings() (all []string) {
+	if p.labelled {
+		all = report.Measured(p.result).Faults(scored)
+	}
+	if warning := p.learned(); warning != "" {
+		all = append(all, warning)
+	}
+	for _, n := range p.notices() {
+		all = append(all, n.String())
+	}
+	if reported, same, ok := p.compare(); ok && !same {
+		all = append(all, fmt.Sprintf("not the score reported when it was trained: %s records, AUC %s, log loss %s; are the data the same?",
+			show.Grouped(reported.Samples), digits(reported.AUC), digits(reported.LogLoss)))
+	}
+	return all
 }
 
 // digits is a float64 in full.

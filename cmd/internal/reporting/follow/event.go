@@ -65,6 +65,8 @@ type Event struct {
 	// Standing is that of its files, as in unusual or too_few.
 	Standing string `json:"standing,omitempty"`
 	bytes    uint64
+	// ofResult has the warnings in the result of a published model's job.
+	ofResult []string
 	// workdir is that of Events.
 	workdir string
 	// For people, the event of a file also stands for so many more of its link, whose own events are joined to it.
@@ -87,6 +89,20 @@ func (e Event) String() string {
 		lines = append(lines, e.what())
 	}
 	return strings.Join(lines, "\n")
+}
+
+// Warnings returns what a person should look at: the notices, the warnings of the job's result, and why a file was not simply
+// trained on.
+func (e Event) Warnings() (all []string) {
+	for _, warning := range slices.Concat(e.Notices, e.ofResult) {
+		if line := e.Job + ": " + warning; !report.Routine(warning) && !slices.Contains(all, line) {
+			all = append(all, line)
+		}
+	}
+	if !e.joined && slices.Contains([]string{Aside, Again, Damage, Note}, e.Kind) {
+		all = append(all, e.what())
+	}
+	return all
 }
 
 // files names the file of an event, and counts those that are joined to it.
@@ -184,6 +200,11 @@ func (s *Events) Describe(e *Event, of *proto.JobStatus) {
 			e.Notices = append(e.Notices, err.Error())
 		} else if r != nil {
 			e.Recommender, e.Notices = r, append(e.Notices, r.Warnings()...)
+		}
+		if result, err := report.New(of); err != nil {
+			e.ofResult = []string{err.Error()}
+		} else {
+			e.ofResult = result.Warnings
 		}
 	}
 	if s.noticing != e.Job {

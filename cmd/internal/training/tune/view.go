@@ -27,11 +27,13 @@ type View struct {
 	screen *progress.Screen // nil: w is no terminal
 	headed bool
 	told   float64 // when the last line was written, in seconds of the tuning
+	// noticed has the notices about the data that were shown. Most trials have the same ones.
+	noticed map[string]bool
 }
 
 // NewView writes to w, for programs if asJSON is set.
 func NewView(w io.Writer, asJSON bool, board *live.Board) *View {
-	v := &View{Board: board, w: w, json: asJSON}
+	v := &View{Board: board, w: w, json: asJSON, noticed: map[string]bool{}}
 	if !asJSON {
 		v.screen = progress.NewScreen(w)
 	}
@@ -44,6 +46,7 @@ const quietSeconds = 30
 func (v *View) running(s *State, t *Trial, status *proto.JobStatus, spent float64) {
 	v.Board.Trials(s.table(append(slices.Clone(s.Trials), t)))
 	v.Board.Status(status)
+	v.tellNotices(status)
 	head := fmt.Sprintf("trial %d", t.Number)
 	if s.Budget.Trials > 0 {
 		head += fmt.Sprintf(" of %d", s.Budget.Trials)
@@ -71,6 +74,25 @@ func (v *View) running(s *State, t *Trial, status *proto.JobStatus, spent float6
 	default:
 		v.told = spent
 		fmt.Fprintf(v.w, "%s: %s\n", head, state)
+	}
+}
+
+// tellNotices shows the notices about a trial's data that no earlier status has had.
+func (v *View) tellNotices(status *proto.JobStatus) {
+	for _, n := range report.NoticesOf(status) {
+		notice := n.String()
+		if v.noticed[notice] || report.Routine(notice) {
+			continue
+		}
+		v.noticed[notice] = true
+		switch {
+		case v.json:
+			progress.WriteMessage(v.w, progress.Warning, notice)
+		case v.screen != nil:
+			v.screen.Draw(show.Wrap("data: "+notice, 80), nil)
+		default:
+			fmt.Fprintln(v.w, "data: "+notice)
+		}
 	}
 }
 

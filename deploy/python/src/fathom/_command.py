@@ -65,6 +65,24 @@ def warn(text: str) -> None:
     warnings.warn_explicit(text, FathomWarning, frame.f_code.co_filename, frame.f_lineno, frame.f_globals.get("__name__", ""), _shown)
 
 
+def doubts(summary: str) -> str:
+    """Return what a user must know of the guesses of init, such as the columns that it left out and the label that it took for positive."""
+    lines = summary.split("\n\n")[0].splitlines()
+    kinds = ("numbers:", "categories:", "texts:", "vectors:", "crosses", "event log with", "repeats:", "returns:", "actions:")
+    label_is_plain = "is a guess" not in summary and not summary.startswith("event log")
+    usual = (*kinds, "groups of about", "validation", "test split", *(["label "] if label_is_plain else []))
+    return "\n".join(line for line in lines if not line.startswith(usual) and not line.endswith("by --type"))
+
+
+def warnings_in(messages: Sequence[str]) -> list[str]:
+    """Return the warnings among the lines of a command's standard error, which are text or, with --output=json, events."""
+    found = re.findall(r"^warning: (.*(?:\n  .*)*)", "\n".join(messages), re.MULTILINE)
+    events = [json.loads(line) for line in messages if line.startswith('{"')]
+    found.append(doubts("\n".join(event["text"] for event in events if event["event"] == "guess")))
+    found += [event["text"] for event in events if event["event"] == "warning"]
+    return [in_python(text) for text in found if text]
+
+
 def binary() -> str:
     """Return the path of the binary: $FATHOM_BINARY, or the one in the wheel."""
     path = os.environ.get("FATHOM_BINARY") or str(Path(__file__).parent / "bin" / "fathom")
@@ -125,7 +143,7 @@ def in_python(message: str) -> str:
 
 
 def run(arguments: Sequence[str], on_event: Callable[[Json], None] | None = None) -> str:
-    """Run a command and return its output. An interruption stops it, with all its processes."""
+    """Run a command, pass on its warnings, and return its output. An interruption stops it, with all its processes."""
     lines = []
     with (
         tempfile.TemporaryFile(dir=temporary_root()) as out,
@@ -134,8 +152,8 @@ def run(arguments: Sequence[str], on_event: Callable[[Json], None] | None = None
         assert process.stderr
         try:
             for line in process.stderr:
-                if on_event and line.startswith('{"'):
-                    on_event(json.loads(line))
+                if on_event and line.startswith('{"') and "text" not in (event := json.loads(line)):
+                    on_event(event)
                 else:
                     lines.append(line.rstrip())
             process.wait()
@@ -146,6 +164,8 @@ def run(arguments: Sequence[str], on_event: Callable[[Json], None] | None = None
             raise
         finally:
             process.kill()
+        for text in warnings_in(lines):
+            warn(text)
         check(process.returncode, lines)
         out.seek(0)
         return out.read().decode(errors="replace")

@@ -8,7 +8,7 @@ from pathlib import Path
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from ._command import InputError, Json, flags, in_python, run, warn
+from ._command import InputError, Json, doubts, flags, in_python, run, warn
 
 # With fewer records, neither a validation split nor the guesses of init mean much.
 SMALL_ROWS = 500
@@ -66,16 +66,6 @@ def _kept(error: InputError, columns: Collection[str]) -> dict[str, str]:
     return {name: kind for name in columns if (kind := asked.get(json.dumps(name, ensure_ascii=False)))}
 
 
-def _doubts(summary: str) -> str:
-    """Return what a user must know of the output of init: which columns it left out, and which label it took for positive."""
-    lines = summary.split("\n\n")[0].splitlines()
-    if summary.startswith("event log"):
-        return "\n".join(line for line in lines if line.startswith(("warning", "left out", "label ")))
-    kinds = ("numbers:", "categories:", "texts:", "vectors:", "crosses")
-    usual = (*kinds, "groups of about", "validation", "test split", *([] if "is a guess" in summary else ["label "]))
-    return "\n".join(line for line in lines if not line.startswith(usual) and not line.endswith("by --type"))
-
-
 def write_job(
     file: Path, arguments: list[str], types: Mapping[str, str], features: Mapping[str, pa.ChunkedArray], every_column: bool
 ) -> None:
@@ -110,6 +100,6 @@ def write_job(
     if more := {name: kind for name, column in features.items() if (kind := _correction(column, made.get(name, []), every_column))}:
         summary, made = init(more)
     if every_column and (lost := [name for name in features if name not in made]):
-        raise InputError(f"fathom cannot use the columns {lost[:8]}: convert them, or remove them from X\n{_doubts(summary)}")
-    if doubts := _doubts(summary):
-        warn(in_python(doubts))
+        raise InputError(f"fathom cannot use the columns {lost[:8]}: convert them, or remove them from X\n{doubts(summary)}")
+    if text := doubts(summary):
+        warn(in_python(text))

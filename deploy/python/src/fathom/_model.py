@@ -16,7 +16,7 @@ from typing import Any
 import pyarrow as pa
 
 from . import _data
-from ._command import FathomError, InputError, Json, StrPath, flags, quoted, run, warn
+from ._command import FathomError, InputError, Json, StrPath, flags, quoted, run, warn, warnings_in
 from ._data import Data
 from ._draft import inputs
 from ._folders import Folder, Snapshot, Watched
@@ -165,9 +165,9 @@ class Model:
                     raise
                 table = {"recommend": _recommended, "evaluate": _evaluated}.get(command, _data.read)(out)
                 break
-        notices = [line.split(": ", 1)[1] for line in messages if line.startswith(("data: ", "warning: "))]
-        if notices and not (empty or quiet):
-            warn("\n".join(notices).replace(str(given), "the table"))
+        if not (empty or quiet):
+            for text in warnings_in(messages):
+                warn(text.replace(str(given), "the table"))
         return table.slice(0, 0) if empty else table
 
     def evaluate(
@@ -231,8 +231,8 @@ class Model:
         answer = self._resident.ask({"model": str(path), "records": len(data), "columns": columns}, [path])
         if "scores" not in answer:
             return None
-        if answer["notices"]:
-            warn("\n".join(answer["notices"]))
+        for text in answer["notices"] or []:
+            warn(text)
         scores = [pa.chunked_array([output], pa.float32()) for output in answer["scores"]]
         if len(scores) == 1:
             return scores[0]

@@ -3,10 +3,10 @@
 import shutil
 from typing import Any
 
-from ._command import FathomError, InputError, StrPath, flags, run, warn
+from ._command import FathomError, InputError, StrPath, flags, run
 from ._data import Data
 from ._folders import Folder
-from ._job import RECIPE_FILE, Label, Recipe, new_folder, prepare, read_json
+from ._job import RECIPE_FILE, Label, Recipe, new_folder, prepare
 from ._progress import Progress
 
 RUN = "run"  # the working directory of the binary, inside ours
@@ -50,7 +50,4 @@ def execute(folder: Folder, recipe: Recipe, progress: bool, **options: Any) -> F
         else:
             error.add_note(f"To continue, call fathom.resume({str(folder.path)!r}). Otherwise delete that directory.")
         raise
-    result = read_json(directory / RESULT)
-    for text in result.get("warnings", []):
-        warn(text)
     return folder

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from . import _data
-from ._command import InputError, StrPath, flags, run, warn
+from ._command import InputError, StrPath, flags, run
 from ._data import Data
 from ._folders import Folder
 from ._job import Label, Recipe, merged, spelled
@@ -116,13 +116,6 @@ def catch_up(
     arguments = flags(label=label, type=types, set=spelled(merged(settings)), workdir=workdir and Path(workdir).expanduser(), **options)
     printed = run(["run", "--follow", "--once", "--output=json", *arguments, "--", os.path.expanduser(data)])
     events = [json.loads(line) for line in printed.splitlines()]
-    for event in events:
-        if event["event"] == "edited":
-            warn(f"{event['file']} {event['why']}")
-        for file in event.get("growing", []):
-            warn(f"{file} is still being written, and is left to the next call")
-        for folder in event.get("abandoned", []):
-            warn(f"the job that wrote {folder} has died without a commit: write the files beside it again, and delete it")
     last = events[-1] if events else {}
     if "newest" not in last:
         raise InputError("the follower has no model yet: call catch_up again when a new file is complete")

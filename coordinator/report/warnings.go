@@ -1,0 +1,30 @@
+package report
+
+import "slices"
+
+// WarningsOf returns the warnings of a run or of all its seeds, and their notices about the data. If a model was delivered
+// although it has failed the publishing gate, the gate's reasons are among them.
+func WarningsOf(o Outcome) (all []string) {
+	add := func(warnings ...string) {
+		for _, warning := range warnings {
+			if !slices.Contains(all, warning) {
+				all = append(all, warning)
+			}
+		}
+	}
+	switch o := o.(type) {
+	case *Result:
+		add(o.Warnings...)
+		for _, n := range o.Notices {
+			add(n.String())
+		}
+		if o.Artifact != nil && o.Gate.Failed() {
+			add(o.Gate.Reasons()...)
+		}
+	case *Sweep:
+		for _, seed := range o.Seeds {
+			add(WarningsOf(seed.Result)...)
+		}
+	}
+	return all
+}
