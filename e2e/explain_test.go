@@ -33,10 +33,15 @@ func TestAFirstJobExplainsItsModel(t *testing.T) {
 	cli(t, 0, "init", writeFile(t, "visits.csv", string(text)), "--positive-label", "<30", "--type", "doctor=categorical", "--type", "color=categorical", "--out", job)
 	out, errs := cli(t, 0, "run", job, "--workdir", work, "--verbose", "--page", "off", "--set", "spec.train={epochs: 1, optimizer: {name: sgd, learning_rate: 0.000001}}")
 	said := strings.Join(strings.Fields(out+errs), " ")
-	for _, want := range []string{"not in the training files: doctor", "the linear baseline beats the model", "feature importance", "this model"} {
+	for _, want := range []string{"the linear baseline beats the model", "feature importance", "this model"} {
 		if strings.Count(said, want) != 1 {
 			t.Errorf("%q is not said once:\n%s%s", want, errs, out)
 		}
+	}
+
+	page, err := os.ReadFile(filepath.Join(work, "report.html"))
+	if usual := "not in the training files: doctor"; err != nil || !strings.Contains(string(page), usual) || strings.Contains(said, usual) {
+		t.Errorf("%q is not only in the report: %v\n%s", usual, err, said)
 	}
 
 	work += "2"

@@ -493,8 +493,8 @@ func TestPredictReadsFiles(t *testing.T) {
 	if want := fmt.Sprintf("user,other,prediction,label\nu0,x,%v,0\n", want.Predictions[0].Prediction); code != 0 || !strings.HasPrefix(kept, want) || strings.Count(kept, "\n") != 601 {
 		t.Errorf("code %d, errors %q, beginning\n%.80s\nwant %s", code, errs, kept, want)
 	}
-	if !strings.Contains(errs, "training never met: user") {
-		t.Errorf("nothing is said of the new users: %q", errs)
+	if strings.Contains(errs, "training never met: user") {
+		t.Errorf("an ordinary share of new users gets a warning: %q", errs)
 	}
 	out := filepath.Join(work, "out.csv")
 	code, printed, errs := command(t, nil, "predict", "--model", dir, "--root", work, "--data", "records.csv", "--out", out)

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/fathom-train/fathom/proto"
@@ -17,10 +16,10 @@ func NoticesOf(s *proto.JobStatus) (all []dataset.Notice) {
 	return all
 }
 
-// Routine reports whether most runs on sound data have a notice, so that people would learn to overlook the others. A terminal
-// shows it only with --verbose. The report has all notices.
+// NoteworthyOf is NoticesOf without the notices that only a report shows.
+func NoteworthyOf(s *proto.JobStatus) []dataset.Notice { return dataset.Noteworthy(NoticesOf(s)) }
+
+// Routine reports whether every run of a job with late labels has a notice. A terminal and a follower do not show it.
 func Routine(notice string) bool {
-	return slices.ContainsFunc([]string{"; that is usual for ids", "wait for late labels: keep their files"}, func(words string) bool {
-		return strings.Contains(notice, words)
-	})
+	return strings.Contains(notice, "wait for late labels: keep their files")
 }

@@ -1,6 +1,10 @@
 package report
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/fathom-train/fathom/worker/dataset"
+)
 
 // WarningsOf returns the warnings of a run or of all its seeds, and their notices about the data. If a model was delivered
 // although it has failed the publishing gate, the gate's reasons are among them.
@@ -15,7 +19,7 @@ func WarningsOf(o Outcome) (all []string) {
 	switch o := o.(type) {
 	case *Result:
 		add(o.Warnings...)
-		for _, n := range o.Notices {
+		for _, n := range dataset.Noteworthy(o.Notices) {
 			add(n.String())
 		}
 		if o.Artifact != nil && o.Gate.Failed() {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -51,7 +52,7 @@ func TestNewIDsInAWarmStart(t *testing.T) {
 	if got, alone := got.Metrics["test"].AUC, alone.Metrics["test"].AUC; got < alone {
 		t.Errorf("with nearly half of the users new, the warm start has an AUC of %.4f, a model of that day alone %.4f", got, alone)
 	}
-	if output := next.Stderr.String(); strings.Contains(output, warning) || !strings.Contains(output, "training never met: user 4") {
+	if output := storedResult(t, next); strings.Contains(output, warning) || !strings.Contains(output, "training never met: user 4") {
 		t.Errorf("an ordinary share of new users is reported as\n%s", output)
 	}
 	unknown := process.WriteFile(t, "unknown.csv", "user,item\na,i1\nb,i1\nc,i1\n")
@@ -136,4 +137,14 @@ func TestSketchedCountsGoOnInOtherShards(t *testing.T) {
 	if hashes[0] != hashes[1] {
 		t.Errorf("the update gives the models %v", hashes)
 	}
+}
+
+// storedResult returns the text of a run's result.json, which has all notices about the data.
+func storedResult(t *testing.T, r *process.Run) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(r.Workdir, "result.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }

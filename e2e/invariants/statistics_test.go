@@ -78,7 +78,7 @@ func TestStatisticsCountEveryDayOnce(t *testing.T) {
 	checkCounts(t, train(0, "--set", "spec.search={strategy: uniform, budget: {fraction: 0.5}, retrain_from: init}"), days[0])
 	second := train(1, "--from", first.Workdir, "--shards", "3")
 	checkCounts(t, second, days[:2]...)
-	if output := second.Stderr.String(); strings.Contains(output, "warm start: ") || !strings.Contains(output, "training never met: user 2") {
+	if output := storedResult(t, second); strings.Contains(output, "warm start: ") || !strings.Contains(output, "training never met: user 2") {
 		t.Errorf("a quarter of the users is new, and the job is the same:\n%s", output)
 	}
 	checkCounts(t, train(2, "--from", filepath.Join(second.Workdir, "artifact"), "--fail-on-gate=false"), days...)

@@ -361,6 +361,15 @@ func RowlessNotices(split string, unknown []UnknownValues) []Notice {
 	return lackNotices(split, unknown, "training met never, too rarely (min_count, a budget) or too long ago (expire_steps)", "the model has no row for")
 }
 
+// usualForIDs ends the notice about unknown values if they give no reason for doubt. Stored results have these words too.
+const usualForIDs = "; that is usual for ids, and otherwise check their spelling"
+
+// Noteworthy returns the notices without those about an ordinary share of unknown values. Nearly all data have one, so people
+// would learn to overlook the others. Only reports show them.
+func Noteworthy(all []Notice) []Notice {
+	return slices.DeleteFunc(slices.Clone(all), func(n Notice) bool { return strings.Contains(n.Text, usualForIDs) })
+}
+
 func lackNotices(split string, unknown []UnknownValues, lacked, lacks string) []Notice {
 	some := slices.DeleteFunc(slices.Clone(unknown), func(u UnknownValues) bool { return u.Split != split || u.Share < unknownTold })
 	if len(some) == 0 {
@@ -382,7 +391,7 @@ func lackNotices(split string, unknown []UnknownValues, lacked, lacks string) []
 		}
 	}
 	if len(names) == 0 {
-		n.Text += "; that is usual for ids, and otherwise check their spelling"
+		n.Text += usualForIDs
 		return []Notice{n}
 	}
 	n.Split = split

@@ -68,7 +68,6 @@ def test_a_few_records_get_the_scores_and_warnings_of_a_table(model, change, fas
         assert (model._predict_few([record]) is not None) == fast
 
 
-def test_one_new_user_is_no_reason_for_advice(model):
+def test_one_new_user_is_no_reason_for_a_warning(model):
     _, said = outcome(model, [{"user_id": 12345, "page": "p3", "price": 2.5}])
-    assert "user_id" in said[0]
-    assert "remov" not in said[0]
+    assert said == []

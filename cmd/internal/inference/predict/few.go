@@ -67,7 +67,7 @@ func (f *Few) Score(ctx context.Context, columns map[string][]any, n int) *Score
 		output := i % len(f.outputs)
 		s.Scores[output] = append(s.Scores[output], float64(score))
 	}
-	for _, notice := range f.met.Notices() {
+	for _, notice := range dataset.Noteworthy(f.met.Notices()) {
 		s.Notices = append(s.Notices, notice.String())
 	}
 	return s

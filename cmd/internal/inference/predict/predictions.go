@@ -250,7 +250,7 @@ func (p *Predictions) end() {
 
 // notices adds the values that the model has no row for to what the data say.
 func (p *Predictions) notices() []dataset.Notice {
-	return slices.Concat(p.data.Notices(), p.misfits, p.met.Notices())
+	return dataset.Noteworthy(slices.Concat(p.data.Notices(), p.misfits, p.met.Notices()))
 }
 
 // learned is a warning if the model has trained on the records, and otherwise empty.

@@ -55,10 +55,12 @@ func TestEveryDayHasOneLine(t *testing.T) {
 }
 
 func TestOnlyManyUnknownValuesAreNews(t *testing.T) {
-	for share, want := range map[float64]bool{0.02: true, 0.9: false} {
+	for share, want := range map[float64]bool{0.02: false, 0.9: true} {
 		notice := dataset.UnknownNotices("train", []dataset.UnknownValues{{Field: "user", Split: "train", Share: share}})[0]
-		if report.Routine(notice.String()) != want {
-			t.Errorf("routine is %t for: %s", !want, notice)
+		var e Event
+		new(Events).Describe(&e, &proto.JobStatus{Notices: []*proto.Notice{{Text: notice.Text}}})
+		if told := len(e.Warnings()) > 0; told != want {
+			t.Errorf("told is %t for: %s", told, notice)
 		}
 	}
 }

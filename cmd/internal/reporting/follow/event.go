@@ -210,7 +210,7 @@ func (s *Events) Describe(e *Event, of *proto.JobStatus) {
 	if s.noticing != e.Job {
 		s.noticing, s.noticed = e.Job, 0
 	}
-	for all := report.NoticesOf(of); s.noticed < len(all); s.noticed++ {
+	for all := report.NoteworthyOf(of); s.noticed < len(all); s.noticed++ {
 		e.Notices = append(e.Notices, all[s.noticed].String())
 	}
 }

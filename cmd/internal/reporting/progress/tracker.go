@@ -58,7 +58,7 @@ type noticed []dataset.Notice
 // news returns the other notices of a job, and counts them as told.
 func (told *noticed) news(s *proto.JobStatus) []dataset.Notice {
 	before := len(*told)
-	for _, n := range report.NoticesOf(s) {
+	for _, n := range report.NoteworthyOf(s) {
 		if !slices.Contains(*told, n) {
 			*told = append(*told, n)
 		}

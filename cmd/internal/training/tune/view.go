@@ -79,7 +79,7 @@ func (v *View) running(s *State, t *Trial, status *proto.JobStatus, spent float6
 
 // tellNotices shows the notices about a trial's data that no earlier status has had.
 func (v *View) tellNotices(status *proto.JobStatus) {
-	for _, n := range report.NoticesOf(status) {
+	for _, n := range report.NoteworthyOf(status) {
 		notice := n.String()
 		if v.noticed[notice] || report.Routine(notice) {
 			continue
