@@ -11,15 +11,15 @@ import (
 	"github.com/fathom-train/fathom/proto"
 )
 
-// A loss has jumped if it is higher by jumpShare, and by jumpSum over all records, which a few of them cannot cause.
-const jumpShare, jumpSum = 0.1, 20
+// A loss has jumped if it is higher by this share, and chance does not explain that.
+const jumpShare = 0.1
 
 // hindsight multiplies a task's constant loss. That constant is fitted on the held-out labels themselves, so it knows of a shift
 // in them that no model could.
 const hindsight = 1.5
 
 func jumped(loss, from, records float64) bool {
-	return from > 0 && loss > (1+jumpShare)*from && (loss-from)*records > jumpSum
+	return from > 0 && loss > (1+jumpShare)*from && lossIsAbove(loss, from, records)
 }
 
 // addDivergence warns if the validation loss has jumped while the ranking got worse. Overfitting raises it slowly, or only makes

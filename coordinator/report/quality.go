@@ -146,7 +146,7 @@ func (q Quality) Faults(split string) (lines []string) {
 	if !q.AUC.Defined() {
 		return []string{fmt.Sprintf("the auc of %s is undefined: all its labels are %.0f", split, *q.MeanLabel)}
 	}
-	if base := eval.BaseLogLoss(*q.MeanLabel); q.LogLoss > base {
+	if base := eval.BaseLogLoss(*q.MeanLabel); lossIsAbove(q.LogLoss, base, q.effective()) {
 		lines = append(lines, fmt.Sprintf("on %s the model is worse than the base rate: log loss %.4f; %.4f for always saying %.4f",
 			split, q.LogLoss, base, *q.MeanLabel))
 	}

@@ -181,13 +181,13 @@ const liveGain = 1.5
 func (r *Recommender) Warnings() (all []string) {
 	var own Lists
 	for i, m := range r.Methods {
-		if m.Method == ServedLive && m.Recall > liveGain*own.Recall {
+		if m.Method == ServedLive && m.Recall > liveGain*own.Recall && recallIsAbove(m.Recall, own.Recall, float64(r.Events)) {
 			all = append(all, fmt.Sprintf("the items' popularity changes quickly, so the recall is %.4f with live events and %.4f without: serve the model with --events", m.Recall, own.Recall))
 		}
 		if i == 0 || m.Method == ServedLive { // its baselines follow it
 			own = m
 		}
-		if m.Recall > own.Recall && m.Method != ServedByID && m.Method != TowersAlone {
+		if recallIsAbove(m.Recall, own.Recall, float64(r.Events)) && m.Method != ServedByID && m.Method != TowersAlone {
 			advice := "the log may be too small, or its histories may say little"
 			if m.Method == OwnHistory && own.RecallOf[Repeat] == 0 {
 				advice = "users repeat items, so give the task repeats: true"

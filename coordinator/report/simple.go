@@ -25,6 +25,20 @@ type Comparison struct {
 	Model    Scores  `json:"model"`
 	Linear   *Scores `json:"linear,omitempty"`
 	Constant Scores  `json:"constant"`
+	// Chance has the differences between the model and the linear baseline that the choice of the records can cause.
+	Chance Scores `json:"-"`
+}
+
+// LinearLead returns the figures in which the linear baseline is ahead by a gap that matters and that chance does not explain.
+// It is empty if there are none.
+func (c Comparison) LinearLead() string {
+	switch {
+	case c.Linear.AUC-c.Model.AUC > max(aucAhead, c.Chance.AUC):
+		return fmt.Sprintf("auc %.4f against %.4f", c.Linear.AUC, c.Model.AUC)
+	case c.Model.LogLoss-c.Linear.LogLoss > max(lossAhead*c.Model.LogLoss, c.Chance.LogLoss):
+		return fmt.Sprintf("log loss %.4f against %.4f", c.Linear.LogLoss, c.Model.LogLoss)
+	}
+	return ""
 }
 
 // Linear says how the linear baseline was trained.
@@ -52,7 +66,7 @@ func (r *Result) addConstant() {
 		if r.Compared == nil {
 			r.Compared = map[string]Comparison{}
 		}
-		if r.Compared[split] = c; c.Model.LogLoss > c.Constant.LogLoss {
+		if r.Compared[split] = c; lossIsAbove(c.Model.LogLoss, c.Constant.LogLoss, q.effective()) {
 			worse = append(worse, split)
 		}
 	}
@@ -86,17 +100,9 @@ func (r *Result) AddLinear(l Linear, compared map[string]Comparison, model strin
 	var splits []string
 	var figures string
 	for _, split := range splitOrder {
-		switch c, ok := compared[split]; {
-		case !ok:
-			continue
-		case c.Linear.AUC > c.Model.AUC+aucAhead:
-			figures = fmt.Sprintf("auc %.4f against %.4f", c.Linear.AUC, c.Model.AUC)
-		case c.Linear.LogLoss < (1-lossAhead)*c.Model.LogLoss:
-			figures = fmt.Sprintf("log loss %.4f against %.4f", c.Linear.LogLoss, c.Model.LogLoss)
-		default:
-			continue
+		if c, ok := compared[split]; ok && c.LinearLead() != "" {
+			splits, figures = append(splits, split), c.LinearLead()
 		}
-		splits = append(splits, split)
 	}
 	if len(splits) == 0 {
 		return

@@ -185,10 +185,10 @@ func (q Quality) taskFaults(split string) (lines []string) {
 		case t.Type == model.Binary && !t.AUC.Defined():
 			lines = append(lines, fmt.Sprintf("%s has no auc on %s: all its labels are %.0f", t.Task, split, *t.MeanLabel))
 		case t.Type == model.Retrieval:
-			if t.Values[eval.Recall] < t.Values[eval.Popular+eval.Recall] {
+			if recallIsAbove(t.Values[eval.Popular+eval.Recall], t.Values[eval.Recall], t.effective()) {
 				lines = append(lines, fmt.Sprintf("on %s, the model has a lower recall than the most popular items", split))
 			}
-		case t.LogLoss > t.BaseLoss:
+		case lossIsAbove(t.LogLoss, t.BaseLoss, t.effective()):
 			lines = append(lines, fmt.Sprintf("on %s, %s is predicted worse than by a constant: loss %s against %s", split, t.Task, Figure(t.LogLoss), Figure(t.BaseLoss)))
 		case t.Type == model.Binary && t.group().off():
 			lines = append(lines, fmt.Sprintf("on %s, the mean prediction of %s is %+.0f %% off its mean label", split, t.Task, 100*(t.ratio()-1)))

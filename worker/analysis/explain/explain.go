@@ -198,10 +198,35 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, l *baselin
 			return err
 		}
 		c.Linear, c.Constant = &report.Scores{AUC: linear.AUC, LogLoss: linear.LogLoss}, report.ConstantScores(linear.MeanLabel)
+		if c.LinearLead() != "" { // otherwise the model need not score the records again
+			if c.Chance, err = l.chance(ctx, m, s); err != nil {
+				return err
+			}
+		}
 		compared[split] = c
 	}
 	r.AddLinear(report.Linear{Samples: uint64(len(l.Records)), Sampled: !l.whole, L2: penalty}, compared, m.Job.Spec.Model.Name)
 	return nil
+}
+
+// chanceErrors is how many standard errors of a difference chance explains. Two metrics are compared on two splits, so it is more than two.
+const chanceErrors = 3
+
+// chance returns the differences between the scores of the baseline and of a model that the choice of a sample's records can cause.
+func (l *baseline) chance(ctx context.Context, m *probe.Model, s *dataset.Sample) (report.Scores, error) {
+	all := first(len(s.Labels()))
+	batches := mixed(s, all, all, "")
+	ofModel, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, batches)
+	if err != nil {
+		return report.Scores{}, err
+	}
+	var predictions, weights []float32
+	for _, b := range batches {
+		predictions = l.predict(predictions, l.code(b))
+		weights = append(weights, b.Samples...)
+	}
+	own := probe.NewScore(m.Job.Head(), predictions, s.Labels(), weights...)
+	return report.Scores{AUC: chanceErrors * own.AUCError(ofModel), LogLoss: chanceErrors * own.LogLossError(ofModel)}, nil
 }
 
 // mixed is dataset.Sample.Mixed in pieces. Several goroutines may call it.
