@@ -110,7 +110,7 @@ func (r *Result) addCalibration(s *proto.JobStatus, j *job.Job) {
 	case !validated:
 		advice = "hold out validation records and " + advice
 	}
-	r.Warnings = append(r.Warnings, fmt.Sprintf("on %s the mean prediction is %+.0f %% off the mean label; %s", c.Split, 100*(q.ratio()-1), advice))
+	r.warnOfScores(fmt.Sprintf("on %s the mean prediction is %+.0f %% off the mean label; %s", c.Split, 100*(q.ratio()-1), advice))
 }
 
 // segmentRows is a table with a head; nil without segments.

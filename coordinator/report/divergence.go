@@ -28,10 +28,30 @@ func (r *Result) addDivergence(j *job.Job, splits []*proto.SplitInfo) {
 	for i, e := range r.Epochs {
 		q, before := e.Valid, r.Epochs[max(i-1, 0)].Valid
 		if !monitor.Resampled(j, splits) && jumped(q.LogLoss, before.LogLoss, q.effective()) && q.AUC < before.AUC {
-			r.Warnings = append(r.Warnings, fmt.Sprintf("training diverged: the validation loss jumped from %.4f to %.4f at step %d; %s",
+			r.diagnose(fmt.Sprintf("training diverged: the validation loss jumped from %.4f to %.4f at step %d; %s",
 				before.LogLoss, q.LogLoss, e.Step, divergenceRemedy(j)))
 			return
 		}
+	}
+}
+
+// diagnose warns that the training as a whole has failed.
+func (r *Result) diagnose(warning string) {
+	r.warnOfScores(warning)
+	r.Diagnosed = true
+}
+
+// warnOfScores adds warnings about poor scores, unless they only follow from a failed training that is reported already.
+func (r *Result) warnOfScores(warnings ...string) {
+	if !r.Diagnosed {
+		r.Warnings = append(r.Warnings, warnings...)
+	}
+}
+
+// leaveToGate drops the warnings of a model that the publishing gate fails for its loss, because that failure says it all.
+func (r *Result) leaveToGate(j *job.Job, splits []*proto.SplitInfo) {
+	if j.Gated() && !j.Spec.Gate.Filled().Skips(job.CheckModelLogLoss) && len(r.WorseThanConstant(j, splits)) > 0 {
+		r.Warnings, r.Diagnosed = nil, true
 	}
 }
 

@@ -63,3 +63,32 @@ func TestOnlyAModelThatIsClearlyWorseThanAConstantFails(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedTrainingGetsOneMessage(t *testing.T) {
+	for name, c := range map[string]struct {
+		losses []float64
+		gate   bool
+		want   string
+	}{
+		"a jump":                   {[]float64{0.5, 3}, false, "training diverged"},
+		"bad from the start":       {[]float64{3, 3}, false, "worse than the base rate"},
+		"too little for the gate":  {[]float64{0.72, 0.72}, true, "worse than the base rate"},
+		"the gate has the message": {[]float64{0.5, 3}, true, ""},
+	} {
+		j := new(job.Job{}.WithDefaults())
+		j.Spec.Gate = &job.Gate{Enabled: &c.gate}
+		var r Result
+		for i, loss := range c.losses {
+			valid := Quality{Samples: 5000, LogLoss: loss, AUC: Measure(0.8 - 0.2*float64(i))}
+			valid.Calibrate(0.9, 0.5)
+			r.Epochs, r.Metrics = append(r.Epochs, Epoch{Valid: &valid}), map[string]Quality{"valid": valid}
+		}
+		r.addDivergence(j, nil)
+		r.addConstant()
+		r.leaveToGate(j, nil)
+		r.AddLinear(Linear{}, map[string]Comparison{"valid": {Model: Scores{0.6, c.losses[1]}, Linear: &Scores{0.8, 0.5}}}, "fm")
+		if got := strings.Join(r.Warnings, "\n"); len(r.Warnings) != min(1, len(c.want)) || !strings.Contains(got, c.want) {
+			t.Errorf("%s: %q, want only %q", name, got, c.want)
+		}
+	}
+}

@@ -44,7 +44,7 @@ func (r *Result) addFinalStage(s *proto.JobStatus, j *job.Job) {
 func (r *Result) ScoredAtEnd(split string, q Quality) {
 	r.Metrics[split], r.FinalStage.After = q, map[string]Quality{split: q}
 	if was, ok := r.FinalStage.Before[split]; ok && q.LogLoss > (1+finalHarm)*was.LogLoss && !(q.AUC > was.AUC) {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("the final stage has raised the loss on %s from %.4f to %.4f: check whether the held-out records are unusual, or remove spec.train.final_stage",
+		r.warnOfScores(fmt.Sprintf("the final stage has raised the loss on %s from %.4f to %.4f: check whether the held-out records are unusual, or remove spec.train.final_stage",
 			split, was.LogLoss, q.LogLoss))
 	}
 }

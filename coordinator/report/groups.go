@@ -23,7 +23,7 @@ func (r *Result) AddLoggedOrder(o LoggedOrder) {
 	}
 	if ndcg, ranked := q.Values[eval.NDCG]; ranked && ndcg < o.NDCG {
 		const advice = "log more requests, or try it on few users with fathom serve --split, as logged clicks favor the order that was shown"
-		r.Warnings = append(r.Warnings, fmt.Sprintf("on %s the ranker is worse than the order that it replaces (ndcg %s against %s); %s",
+		r.warnOfScores(fmt.Sprintf("on %s the ranker is worse than the order that it replaces (ndcg %s against %s); %s",
 			o.Split, Figure(ndcg), Figure(o.NDCG), advice))
 	}
 }

@@ -75,6 +75,8 @@ type Result struct {
 	// Warnings are about the scores, Notices about the data.
 	Warnings []string         `json:"warnings,omitempty"`
 	Notices  []dataset.Notice `json:"notices,omitempty"`
+	// Diagnosed says that a warning or the publishing gate reports a failed training: see warnOfScores.
+	Diagnosed bool `json:"-"`
 	// Fields are those of the data.
 	Fields   []Field      `json:"fields,omitempty"`
 	Cluster  Cluster      `json:"cluster"`
@@ -178,6 +180,7 @@ func New(s *proto.JobStatus) (*Result, error) {
 	}
 	r.addFinalStage(s, j)
 	r.addCalibration(s, j)
+	r.leaveToGate(j, s.GetSplits())
 	if text := s.GetSearch(); len(text) > 0 {
 		r.Search = new(search.Report)
 		if err := json.Unmarshal(text, r.Search); err != nil {

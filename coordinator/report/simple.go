@@ -54,7 +54,7 @@ func (r *Result) addConstant() {
 	var undefined, worse []string
 	for _, split := range splitOrder {
 		q, ok := r.Metrics[split]
-		r.Warnings = append(r.Warnings, q.taskFaults(split)...)
+		r.warnOfScores(q.taskFaults(split)...)
 		if !ok || q.MeanLabel == nil || q.Samples == 0 {
 			continue
 		}
@@ -75,7 +75,7 @@ func (r *Result) addConstant() {
 	}
 	if len(worse) > 0 {
 		c := r.Compared[worse[len(worse)-1]]
-		r.Warnings = append(r.Warnings, fmt.Sprintf("on %s the model is worse than the base rate: log loss %.4f; %.4f for the constant baseline; %s, and check the fields with fathom data inspect",
+		r.diagnose(fmt.Sprintf("on %s the model is worse than the base rate: log loss %.4f; %.4f for the constant baseline; %s, and check the fields with fathom data inspect",
 			strings.Join(worse, " and "), c.Model.LogLoss, c.Constant.LogLoss, r.remedy()))
 	}
 }
@@ -114,7 +114,7 @@ func (r *Result) AddLinear(l Linear, compared map[string]Comparison, model strin
 	if model != "lr" {
 		remedy += ", or set spec.model.name: lr"
 	}
-	r.Warnings = append(r.Warnings, fmt.Sprintf("on %s the linear baseline beats the model (%s); %s", strings.Join(splits, " and "), figures, remedy))
+	r.warnOfScores(fmt.Sprintf("on %s the linear baseline beats the model (%s); %s", strings.Join(splits, " and "), figures, remedy))
 }
 
 // comparisonRows is a table with a head; nil if nothing is compared.
