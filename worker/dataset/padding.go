@@ -1,14 +1,12 @@
 package dataset
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/apache/arrow/go/v17/arrow"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
-	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
 
@@ -17,8 +15,12 @@ func paddingNotices(s *schema.Schema, r *cells.Records) (all []Notice) {
 	for _, fields := range s.Sequences {
 		f := &s.Fields[fields[0]]
 		if id := paddingOf(r.Rec.Column(1+f.Col), f.Separator); len(s.Normal.Value(new([]byte), []byte(id))) > 0 && !f.Numeric && f.Padding == f.Hash.Missing() {
-			all = append(all, Notice{Field: f.Name, Text: fmt.Sprintf("its histories look padded with %s, which is read as an ordinary event: remove the padding, "+
-				"or name it in the field's setting padding", fault.Clip(id))})
+			padded := func(history string) bool {
+				events, _ := encode.SplitEvents(history, f.Separator)
+				return slices.Contains(events, id)
+			}
+			all = append(all, noticeAtFirst(f, r, padded, "its histories look padded with the id at one end of this one, which is read as an ordinary event: "+
+				"remove the padding, or name that id in the field's setting padding"))
 		}
 	}
 	return all

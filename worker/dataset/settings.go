@@ -14,7 +14,6 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
-	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
@@ -22,8 +21,6 @@ import (
 
 // hints are what the data say about whether the job's settings fit them.
 type hints struct {
-	// Lists has, by the name of a field that does not read them as lists, the first text such as ['a', 'b'].
-	Lists map[string]string
 	// Missing has those of schema.Missing that occur.
 	Missing map[string]bool
 	// Digits has, by the name of a part or an age without a time_format, those of job.TimeFormats that all values so far would fit.
@@ -33,7 +30,7 @@ type hints struct {
 }
 
 func newHints() hints {
-	return hints{map[string]string{}, map[string]bool{}, map[string][]string{}, nil}
+	return hints{map[string]bool{}, map[string][]string{}, nil}
 }
 
 // hintRows is how many records of a batch are searched for lists and digits of dates.
@@ -43,7 +40,8 @@ const hintRows = 32
 func (h *hints) take(e *encode.Encoder, r *cells.Records) {
 	s, found := e.Schema, newHints()
 	found.Notices = append(paddingNotices(s, r), totalsNotices(e, r)...)
-	for _, f := range s.Fields {
+	for i := range s.Fields {
+		f := &s.Fields[i]
 		if f.Unpacks() {
 			continue
 		}
@@ -53,11 +51,9 @@ func (h *hints) take(e *encode.Encoder, r *cells.Records) {
 		}
 		at := cells.TextOf(a)
 		for row := 0; at != nil && !f.Numeric && !f.Words && !f.Sequence && !f.Bracketed && !f.Forms.Has(spelling.Text) && row < min(a.Len(), hintRows); row++ {
-			if v := at(row); a.IsValid(row) && bytes.HasPrefix(v, []byte{'['}) {
-				if list, ok := spelling.ParseList(string(v)); ok && len(list.Items) > 1 {
-					found.Lists[f.Name] = string(v)
-					break
-				}
+			if v := at(row); a.IsValid(row) && bytes.HasPrefix(v, []byte{'['}) && isList(string(v)) {
+				found.Notices = append(found.Notices, listNotice(f, r))
+				break
 			}
 		}
 	}
@@ -65,6 +61,32 @@ func (h *hints) take(e *encode.Encoder, r *cells.Records) {
 		found.Missing[text] = h.Missing[text] || slices.ContainsFunc(r.Rec.Columns(), func(a arrow.Array) bool { return mayHave(a, text) })
 	}
 	h.add(found)
+}
+
+// isList reports whether a text is a list of several values in brackets, such as ['a', 'b'].
+func isList(text string) bool {
+	list, ok := spelling.ParseList(text)
+	return ok && len(list.Items) > 1
+}
+
+// listNotice names the first list in brackets of a field that does not read such lists.
+func listNotice(f *schema.Field, r *cells.Records) Notice {
+	what := "is read as one value: set forms: list on the field (or forms: text if it is one value)"
+	if f.Separator != "" {
+		what = "is split with its brackets and quotes: replace the field's separator with forms: list"
+	}
+	return noticeAtFirst(f, r, isList, "this value looks like a list in brackets, but "+what)
+}
+
+// noticeAtFirst returns a notice about the first record in which a field's value matches. It names the place instead of the
+// value, because reports are shared and the value may be a person's.
+func noticeAtFirst(f *schema.Field, r *cells.Records, matches func(value string) bool, text string) Notice {
+	values, row := r.Rec.Column(1+f.Col), 0
+	for row < values.Len()-1 && !matches(cells.Shown(values, row)) {
+		row++
+	}
+	at := r.At(row, -1)
+	return Notice{Field: f.Name, File: at.File, Line: at.Line, Text: text}
 }
 
 // noteDigits looks whether the values of a column could be dates such as 20260408.
@@ -100,13 +122,8 @@ func mayHave(a arrow.Array, text string) bool {
 
 // add takes in the hints of later records.
 func (h *hints) add(later hints) {
-	if h.Lists == nil {
+	if h.Digits == nil {
 		*h = newHints()
-	}
-	for field, text := range later.Lists {
-		if h.Lists[field] == "" {
-			h.Lists[field] = text
-		}
 	}
 	for field, formats := range later.Digits {
 		if before, ok := h.Digits[field]; ok {
@@ -131,13 +148,6 @@ func (s *Set) hintNotices() []Notice {
 		if met := s.vocabulary.fields[i].forms; met.Has(spelling.Days) && len(f.Forms) == 0 && (met.Dated() || f.ReadsTimes() && !met.Has(spelling.Text)) {
 			all = append(all, Notice{Field: f.Name, Text: "it has numbers that look like a spreadsheet's day numbers, but are read as seconds of 1 January 1970: " +
 				spelling.DaysRemedy + " (or set forms: text if they are seconds)"})
-		}
-		if text := s.found.Hints.Lists[f.Name]; text != "" {
-			what := "is read as one value: set forms: list on the field (or forms: text if it is one value)"
-			if f.Separator != "" {
-				what = "is split with its brackets and quotes: replace the field's separator with forms: list"
-			}
-			all = append(all, Notice{Field: f.Name, Text: fmt.Sprintf("%s looks like a list in brackets, but %s", fault.Clip(text), what)})
 		}
 	}
 	return all

@@ -59,8 +59,8 @@ func TestNoticesOfExportedValues(t *testing.T) {
 		{number, "46082", "46083", "day numbers", false},
 		{number, "1.5 2", "70", "totals", true},
 		{number, "1.5 2", "700", "totals", false},
-		{history, "1|2|0|0 3|4|5|6", "7|0|0|0", `padded with "0"`, true},
-		{history, "-1|-1|2 3|4|5", "1|2|3", `padded with "-1"`, true},
+		{history, "1|2|0|0 3|4|5|6", "7|0|0|0", "train.txt:2: field f: its histories look padded", true},
+		{history, "-1|-1|2 3|4|5", "1|2|3", "train.txt:2: field f: its histories look padded", true},
 		{history, "1|2|0|0 3|0|5|6", "7|0|0|0", "padded", false},
 		{history, "1|NULL|NULL", "1|2|3", "padded", false},
 	} {
@@ -85,6 +85,27 @@ func TestInfinityIsRefusedUnlessListedAsMissing(t *testing.T) {
 			if err := v.Add(0, x); (err == nil) != (missing != nil) || err != nil && !strings.Contains(err.Error(), "data.missing") {
 				t.Errorf("%v with %v: %v", x, missing, err)
 			}
+		}
+	}
+}
+
+func TestNoticesNameThePlaceOfAValueAndNotTheValue(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		field              job.Field
+		often, last, place string
+	}{
+		{job.Field{}, `a "[4718,2]"`, "b", ":3: field f: this value looks like a list"},
+		{job.Field{Sequence: "h", Separator: "|"}, "1|2|3 1|4718|4718", "1|2|3", ":3: field f: its histories look padded"},
+		{job.Field{Type: "numeric", Transform: "log"}, "235.9", "4718", ":22: this looks like a row of totals"},
+	} {
+		s, err := openValues(t, c.field, strings.Fields(strings.Repeat(c.often+" ", 20)+c.last)...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		notices := s.Notices()
+		if !strings.Contains(fmt.Sprint(notices), c.place) || strings.Contains(notices[0].Text, "4718") {
+			t.Errorf("%s: %v, want %q", c.often, notices, c.place)
 		}
 	}
 }

@@ -31,8 +31,8 @@ func totalsNotices(e *encode.Encoder, r *cells.Records) []Notice {
 		}
 		// The total of a long file also has the records of earlier batches.
 		if at := r.At(last, -1); math.Abs(share-1) < 1e-3 || share > 0 && share < 1 && at.Line > source.BlockRows && last >= 10*summandsMin {
-			return []Notice{{File: at.File, Line: at.Line, Text: fmt.Sprintf("this looks like a row of totals, since its %s in column %q is as much as the %d records "+
-				"above it have together: remove it unless it is a record", fault.Clip(cells.Shown(r.Rec.Column(c), last)), column, last)}}
+			return []Notice{{File: at.File, Line: at.Line, Text: fmt.Sprintf("this looks like a row of totals, since its number in column %q is as much as the %d records "+
+				"above it have together: remove it unless it is a record", column, last)}}
 		}
 	}
 	return nil
