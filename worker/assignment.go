@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -185,7 +186,7 @@ func (s *assignment) inspect(ctx context.Context, spec *job.Job) error {
 		return nil
 	}
 	if s.data.events == nil { // fathom divides an event log itself
-		if err := s.data.CheckOverlap(spec); err != nil {
+		if err := cmp.Or(s.data.CheckOverlap(spec), s.data.CheckNotices(spec)); err != nil {
 			return err
 		}
 	}

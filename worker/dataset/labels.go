@@ -27,7 +27,8 @@ func (s *Set) labelNotices() (all []Notice) {
 				t.Name, counted(n, "label is an outlier", "labels are outliers"), farthest, usual)
 		}
 		if mean, deviation := facts.Moments[k].Standard(); len(labels) > 0 && max(mean, -mean) > 1<<21*deviation {
-			note("task %s: its labels differ by too little for their size, about %g, since only 7 digits are kept: subtract a constant from them", t.Name, mean)
+			all = append(all, Notice{Refuses: firstJob, Text: fmt.Sprintf(
+				"task %s: its labels differ by too little for their size, about %g, since only 7 digits are kept: subtract a constant from them", t.Name, mean)})
 		}
 	}
 	if w := s.schema.Weight; w != nil && (slices.ContainsFunc(s.schema.Fields, func(f schema.Field) bool { return f.Col == w.Col }) ||

@@ -28,6 +28,8 @@ type Notice struct {
 	Count int64 `json:"count,omitempty"`
 	// Unmet says that it is about values that training has not met.
 	Unmet bool `json:"-"`
+	// Refuses says which jobs must not train on such data: see Set.CheckNotices.
+	Refuses refusal `json:"-"`
 	// Text is one sentence: what it is and what can be done.
 	Text string `json:"text"`
 }
@@ -60,7 +62,10 @@ func (s *Set) Notices() []Notice {
 		if (t.Kind == fault.OddUnlabelled || t.Kind == fault.OddWeightless) && !s.found.Labelled {
 			continue // none has a label, which is usual
 		}
-		if t.Kind == fault.OddLeak && !s.leaks(t.Count) {
+		if t.Kind == fault.OddLeak {
+			out = append(out, s.leakNotices(&t)...)
+		}
+		if t.Kind == fault.OddLeak || t.Kind == fault.OddEcho {
 			continue
 		}
 		if t.Kind.OfFile() {
@@ -82,16 +87,8 @@ func (s *Set) Notices() []Notice {
 		out = append(out, s.vocabulary.notices()...)
 	}
 	out = joinFields(out)
+	slices.SortStableFunc(out, func(a, b Notice) int { return cmp.Compare(b.Refuses, a.Refuses) }) // so that the bound spares refusals
 	return append(out[:min(len(out), noticesMax)], s.uncatalogued...)
-}
-
-// leaks reports whether more histories end with their candidate than repeated visits would explain.
-func (s *Set) leaks(count int64) bool {
-	var all int64
-	for _, p := range s.splits {
-		all += cmp.Or(p.positives, p.Rows())
-	}
-	return count >= 10 && 2*count > all
 }
 
 // joinFields makes one notice of those that say the same of several fields.
@@ -222,14 +219,12 @@ func (f *findings) merge(tallies []fault.Tally) {
 // noticeOf puts a tally into words.
 func noticeOf(t *fault.Tally, s *schema.Schema) Notice {
 	n := Notice{File: t.First.File, Line: t.First.Line, Count: t.Count}
-	if t.Kind == fault.OddCut || t.Kind == fault.OddLeak {
+	if t.Kind == fault.OddCut {
 		n.Field = s.Named(t.Field).Name
 	}
 	switch t.Kind {
 	case fault.OddCut:
 		n.Text = cutText(s.Named(t.Field), t.Count, t.Most)
-	case fault.OddLeak:
-		n.Text = fmt.Sprintf("in %d records the history ends with the record's own item, which leaks the answer: keep only the events before the record", t.Count)
 	case fault.OddUnlabelled:
 		n.Text = counted(t.Count, "record has", "records have") + " no label and no part in the score: add the labels if they should count"
 	case fault.OddWeightless:

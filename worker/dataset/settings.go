@@ -132,7 +132,7 @@ func (h *hints) add(later hints) {
 		h.Digits[field] = slices.Clone(formats)
 	}
 	for _, n := range later.Notices {
-		if !slices.ContainsFunc(h.Notices, func(o Notice) bool { return o.Field == n.Field }) {
+		if !slices.ContainsFunc(h.Notices, func(o Notice) bool { return o.Field == n.Field && o.Refuses >= n.Refuses }) {
 			h.Notices = append(h.Notices, n)
 		}
 	}
@@ -146,8 +146,12 @@ func (s *Set) hintNotices() []Notice {
 	all := slices.Clone(s.found.Hints.Notices)
 	for i, f := range s.schema.Fields {
 		if met := s.vocabulary.fields[i].forms; met.Has(spelling.Days) && len(f.Forms) == 0 && (met.Dated() || f.ReadsTimes() && !met.Has(spelling.Text)) {
-			all = append(all, Notice{Field: f.Name, Text: "it has numbers that look like a spreadsheet's day numbers, but are read as seconds of 1 January 1970: " +
-				spelling.DaysRemedy + " (or set forms: text if they are seconds)"})
+			n := Notice{Field: f.Name, Text: "it has numbers that look like a spreadsheet's day numbers, but are read as seconds of 1 January 1970: " +
+				spelling.DaysRemedy + " (or set forms: text if they are seconds)"}
+			if !met.Dated() { // among dates, they may be a few strays
+				n.Refuses = firstJob
+			}
+			all = append(all, n)
 		}
 	}
 	return all
@@ -173,7 +177,8 @@ func (s *Set) settingNotices() (all []Notice) {
 		case f.missing == f.records:
 			note("no training record has a value in column %q: check the column, or remove the field", f.Column)
 		case len(s.found.Hints.Digits[f.Name]) > 0:
-			note("its numbers are read as a count since 1970, but look like the digits of dates: if they are, set time_format: %s", s.found.Hints.Digits[f.Name][0])
+			all = append(all, Notice{Field: f.Name, Refuses: firstJob,
+				Text: "its numbers are the digits of dates, but would be read as a count since 1970: set time_format: " + s.found.Hints.Digits[f.Name][0]})
 		case f.several || f.Words || f.Weighted || f.ValuesMax == 1 || s.schema.Sparse:
 		case f.Separator != "":
 			note("its separator %q splits no value of the training data: correct or remove it", f.Separator)
@@ -204,7 +209,7 @@ func (s *Set) settingNotices() (all []Notice) {
 	}
 	if h := s.schema.Held; h != nil {
 		if _, err := spelling.ISO([]byte(max(h.ValidFrom, h.TestFrom)), s.schema.DateOrder); err == spelling.ErrDateOrder {
-			all = append(all, Notice{Text: "the dates of data.holdout are compared as text, not by time: " + err.Error()})
+			all = append(all, Notice{Refuses: firstJob, Text: "the dates of data.holdout are compared as text, not by time: " + err.Error()})
 		}
 	}
 	return all

@@ -12,11 +12,12 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
+	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
 // totalsNotices names a row of totals at the end of a file, as spreadsheets and reports have it. e has just encoded r.
-func totalsNotices(e *encode.Encoder, r *cells.Records) []Notice {
+func totalsNotices(e *encode.Encoder, r *cells.Records) (found []Notice) {
 	last := int(r.Rec.NumRows()) - 1
 	if last < summandsMin || last+1 >= source.BlockRows || slices.ContainsFunc(e.Faults, func(f fault.Record) bool { return f.Row == last }) {
 		return nil
@@ -30,12 +31,22 @@ func totalsNotices(e *encode.Encoder, r *cells.Records) []Notice {
 			continue
 		}
 		// The total of a long file also has the records of earlier batches.
-		if at := r.At(last, -1); math.Abs(share-1) < 1e-3 || share > 0 && share < 1 && at.Line > source.BlockRows && last >= 10*summandsMin {
-			return []Notice{{File: at.File, Line: at.Line, Text: fmt.Sprintf("this looks like a row of totals, since its number in column %q is as much as the %d records "+
-				"above it have together: remove it unless it is a record", column, last)}}
+		at, exact := r.At(last, -1), math.Abs(share-1) < 1e-3
+		if !exact && !(share > 0 && share < 1 && at.Line > source.BlockRows && last >= 10*summandsMin) {
+			continue
+		}
+		n := Notice{File: at.File, Line: at.Line, Text: fmt.Sprintf("this looks like a row of totals, since its number in column %q is as much as the %d records "+
+			"above it have together: remove it unless it is a record", column, last)}
+		if exact && slices.ContainsFunc(e.Schema.Tasks, func(t schema.Task) bool { return t.Numeric && t.Column == column }) {
+			n.Refuses = everyJob
+			n.Text = fmt.Sprintf("this is a row of totals, since its label in column %q is the sum of the %d above it, and would dominate the loss: remove it", column, last)
+			return []Notice{n}
+		}
+		if found == nil {
+			found = []Notice{n}
 		}
 	}
-	return nil
+	return found
 }
 
 // Fewer numbers may add up to the next one by chance.

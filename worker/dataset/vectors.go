@@ -373,6 +373,9 @@ func (s *Set) Vectors() (all []job.FoundVectors) {
 	return all
 }
 
+// sampledVectorsMin is how many ids of the vectors a sample of a large vocabulary must be expected to have, before having none counts.
+const sampledVectorsMin = 20
+
 // vectorNotices reports how many of the vectors belong to values of the training data, and the other
 // way round: ids that are spelled otherwise would be missed silently.
 func (s *Set) vectorNotices() (all []Notice) {
@@ -399,6 +402,9 @@ func (s *Set) vectorNotices() (all []Notice) {
 			len(b.keys), about, values<<level, about, met<<level)}
 		if met == 0 {
 			n.Text += "; are the ids spelled as in the data?"
+		}
+		if met == 0 && (level == 0 || len(b.keys)>>level >= sampledVectorsMin) {
+			n.Refuses = firstJob
 		}
 		all = append(all, n)
 	}

@@ -132,7 +132,7 @@ func (e *Encoder) alignRow(to *Column, row, i, first int) {
 	to.EndRow()
 }
 
-// noteLeaks notes the rows, except negatives, whose history ends with their own candidate.
+// noteLeaks notes the rows whose history ends with their own candidate.
 func (e *Encoder) noteLeaks() {
 	for _, fields := range e.Schema.Sequences {
 		f := &e.Schema.Fields[fields[0]]
@@ -143,8 +143,12 @@ func (e *Encoder) noteLeaks() {
 		c, history := &e.Cols[candidate], &e.Cols[fields[0]]
 		c.WriteOut()
 		for r, label := range e.Labels {
-			if at, _ := c.Span(r); label != block.LabelNegative && c.Keys[at] == history.Keys[history.Ends[r]-1] && c.Keys[at] != f.Hash.Missing() {
-				e.event(r, fields[0], fault.OddLeak, 1)
+			kind := fault.OddLeak
+			if label == block.LabelNegative {
+				kind = fault.OddEcho
+			}
+			if at, _ := c.Span(r); c.Keys[at] == history.Keys[history.Ends[r]-1] && c.Keys[at] != f.Hash.Missing() {
+				e.event(r, fields[0], kind, 1)
 			}
 		}
 	}

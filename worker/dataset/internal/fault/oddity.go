@@ -8,7 +8,8 @@ const (
 	OddUnlabelled               // a record without a label, where others have one
 	OddWeightless               // a scored record whose weight is 0 or unusable
 	OddClass                    // a scored record of a class that the model lacks; its field is the task
-	OddLeak                     // a history that ends with the candidate
+	OddLeak                     // a history that ends with the candidate, in a record that is no negative
+	OddEcho                     // the same in a negative
 	OddBytes                    // text that is not UTF-8
 	OddQuotes                   // a quoted value over many lines
 	OddRow                      // a row of separators
