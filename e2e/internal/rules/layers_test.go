@@ -139,7 +139,7 @@ var layers = map[string][]string{
 
 	"worker/scoring":                   {"worker/scoring/engine", "worker/dataset"},
 	"worker/internal/blend":            {"worker/internal/huge", "worker/internal/radix", "worker/trainer", "coordinator/report", "compute/model", "worker/internal/nearest", "worker/internal/events", "worker/dataset", "coordinator/job", "compute/random", "compute/kernel"},
-	"worker/internal/events":           {"proto/text/unicode15", "worker/internal/huge", "proto/text/show", "compute/random", "ps/export", "ps/checkpoint", "worker/dataset", "coordinator/job", "compute/kernel"},
+	"worker/internal/events":           {"proto/text", "proto/text/unicode15", "worker/internal/huge", "proto/text/show", "compute/random", "ps/export", "ps/checkpoint", "worker/dataset", "coordinator/job", "compute/kernel"},
 	"worker/internal/huge":             {},
 	"worker/internal/radix":            {},
 	"worker/internal/nearest":          {"worker/internal/huge", "compute/kernel"},

@@ -304,6 +304,19 @@ func TestBadLogs(t *testing.T) {
 	}
 }
 
+func TestAnotherSpellingOfAnActionIsRefused(t *testing.T) {
+	sets := []string{"spec.data.events.actions={view: 1, dislike: never, type1: 0}"}
+	for action, refused := range map[string]bool{"Dislike": true, "disliked": true, "dislike": false, "purchase": false, "type2": false} {
+		lines := []string{"u,z,0," + action}
+		for i := range 200 {
+			lines = append(lines, fmt.Sprintf("u%d,i%d,%d,view", i%7, i%31, 1+i))
+		}
+		if _, _, err := build(t, nil, sets, lines); (err != nil) != refused || refused && !strings.Contains(err.Error(), "spell them alike") {
+			t.Errorf("%s: %v", action, err)
+		}
+	}
+}
+
 func FuzzFiles(f *testing.F) {
 	var counts bytes.Buffer
 	must(0, (&Counted{[]string{""}, []Item{{ID: "a", Total: 1, Neighbors: []Neighbor{{0, 0.5}}, Companions: []Neighbor{{0, 0.25}}}}, &Span{1, 2}}).write(&counts))

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
 
@@ -19,8 +21,9 @@ func (at *plan) note(n int64, what string) {
 	}
 }
 
-// noteSurvey tells what stands out in the log. listed has the ascending keys of the users that the job removes.
-func (at *plan) noteSurvey(s *survey, e *job.Events, listed []uint64) {
+// noteSurvey tells what stands out in the log. listed has the ascending keys of the users that the job removes. It refuses
+// an action that looks like another spelling of one that the job names, because it would count as a positive interaction.
+func (at *plan) noteSurvey(s *survey, e *job.Events, listed []uint64) error {
 	at.note(s.Tally.Bad, "bad records that are skipped")
 	at.note(s.Tally.Anonymous, "events that are skipped because they lack a user or an item")
 	if len(e.Forget) > 0 {
@@ -34,7 +37,7 @@ func (at *plan) noteSurvey(s *survey, e *job.Events, listed []uint64) {
 	at.note(s.Tally.Forgotten, "events that are dropped because of spec.data.events.forget")
 	var absent, unlisted []string
 	for _, action := range slices.Sorted(maps.Keys(e.Actions)) {
-		if _, has := s.Actions[action]; !has && !e.Continues {
+		if _, has := s.Actions[action]; !has {
 			absent = append(absent, action)
 		}
 	}
@@ -43,13 +46,20 @@ func (at *plan) noteSurvey(s *survey, e *job.Events, listed []uint64) {
 			unlisted = append(unlisted, action)
 		}
 	}
+	for _, action := range unlisted {
+		if meant := text.Nearest(action, absent); meant != "" && !strings.ContainsAny(action, "0123456789") { // codes are all alike
+			return inputError("the log has the action %.40q, and spec.data.events.actions has %.40q, which the log lacks: "+
+				"spell them alike, or give the log's action a weight of its own there", action, meant)
+		}
+	}
 	const shown = 5
-	if len(absent) > 0 {
+	if len(absent) > 0 && !e.Continues {
 		at.tell("spec.data.events.actions names actions that the log lacks, such as %.40q: check their spelling", absent[:min(len(absent), shown)])
 	}
 	if len(unlisted) > 0 {
 		at.tell("actions that spec.data.events.actions does not name, such as %.40q, count as positive interactions of weight 1", unlisted[:min(len(unlisted), shown)])
 	}
+	return nil
 }
 
 // noteSorted tells what only the sorted histories show.

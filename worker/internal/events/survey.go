@@ -211,7 +211,9 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	if err != nil {
 		return err
 	}
-	at.noteSurvey(&s, d.Events, listed)
+	if err := at.noteSurvey(&s, d.Events, listed); err != nil {
+		return err
+	}
 	at.note(unlisted, "items of the log that are never recommended, because the catalog lacks them")
 	at.Removes = slices.Contains(slices.Collect(maps.Values(s.Removed)), true)
 	names := &Counted{Actions: slices.Sorted(maps.Keys(s.Actions)), Items: make([]Item, 0, len(s.Items))}
