@@ -52,8 +52,8 @@ spec:
 	}
 	one := day("items.csv", "--workers", "1", "--ps", "1", "--shards", "1")
 	want := one.Result(limit)
-	if !strings.Contains(one.Stderr.String(), "there are vectors of 80 ids, and 90 values in the training data: 80 are in both") {
-		t.Errorf("the run does not tell how many ids were met:\n%s", one.Stderr.String())
+	if strings.Contains(one.Stderr.String(), "there are vectors of") {
+		t.Errorf("the run warns although 80 of 90 items have a vector:\n%s", one.Stderr.String())
 	}
 	if got := day("items.csv", "--workers", "3", "--ps", "3", "--shards", "4").Result(limit); got.ModelHash != want.ModelHash {
 		t.Errorf("model hash %s on a larger cluster, want %s", got.ModelHash, want.ModelHash)

@@ -116,7 +116,6 @@ func TestSettingsThatCannotBeMeant(t *testing.T) {
 		"field a: no training record has several values":          func(d *job.Data) { d.Fields[0].KeepValues = job.KeepLast },
 		`field b: it reads column "a" in the same way as field a`: func(d *job.Data) { d.Fields = append(d.Fields, job.Field{Name: "b", Column: "a"}) },
 		`no training record has a value in column "none"`:         func(d *job.Data) { d.Fields = fields("none") },
-		`data.missing lists "NUL", which no column`:               func(d *job.Data) { d.Missing = []string{"NULL", "NUL", "z"} },
 		"is read as one value: set forms: list":                   func(d *job.Data) { d.Fields = fields("tags") },
 		"replace the field's separator with forms: list":          func(d *job.Data) { d.Fields = []job.Field{{Name: "tags", Separator: ","}} },
 		"": func(d *job.Data) { d.Fields = []job.Field{{Name: "tags", Forms: "list"}, {Name: "a", Separator: ";"}} },

@@ -237,8 +237,6 @@ func noticeOf(t *fault.Tally, s *schema.Schema) Notice {
 		if s.Encoding != "" {
 			n.Text = counted(t.Count, "line has", "lines have") + " characters that are not " + s.Encoding + ": is data.encoding right?"
 		}
-	case fault.OddHeader:
-		n.Text = counted(t.Count, "line is", "lines are") + " the header again, and left out: were files joined? Name each by itself instead"
 	case fault.OddQuotes:
 		n.Text = counted(t.Count, "quoted value spans", "quoted values span") + fmt.Sprintf(
 			" up to %d lines: set data.quotes to none if quotes mean nothing in this file", t.Most)

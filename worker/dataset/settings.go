@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
-	"github.com/apache/arrow/go/v17/arrow/array"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
@@ -21,8 +19,6 @@ import (
 
 // hints are what the data say about whether the job's settings fit them.
 type hints struct {
-	// Missing has those of schema.Missing that occur.
-	Missing map[string]bool
 	// Digits has, by the name of a part or an age without a time_format, those of job.TimeFormats that all values so far would fit.
 	Digits map[string][]string
 	// Notices has the first one about each field, and the first one about none.
@@ -30,7 +26,7 @@ type hints struct {
 }
 
 func newHints() hints {
-	return hints{map[string]bool{}, map[string][]string{}, nil}
+	return hints{Digits: map[string][]string{}}
 }
 
 // hintRows is how many records of a batch are searched for lists and digits of dates.
@@ -56,9 +52,6 @@ func (h *hints) take(e *encode.Encoder, r *cells.Records) {
 				break
 			}
 		}
-	}
-	for _, text := range s.Missing {
-		found.Missing[text] = h.Missing[text] || slices.ContainsFunc(r.Rec.Columns(), func(a arrow.Array) bool { return mayHave(a, text) })
 	}
 	h.add(found)
 }
@@ -106,20 +99,6 @@ func (h *hints) noteDigits(s *schema.Schema, field string, a arrow.Array) {
 	}
 }
 
-// mayHave reports whether a text may be among the values of a column.
-func mayHave(a arrow.Array, text string) bool {
-	switch a := cells.Entries(a).(type) {
-	case interface{ ValueBytes() []byte }:
-		return bytes.Contains(a.ValueBytes(), []byte(strings.TrimSpace(text)))
-	case array.ListLike:
-		return mayHave(a.ListValues(), text)
-	default:
-		id := a.DataType().ID()
-		_, notNumber := decimal.Parse(strings.TrimSpace(text), 64)
-		return notNumber == nil || !arrow.IsInteger(id) && !arrow.IsFloating(id)
-	}
-}
-
 // add takes in the hints of later records.
 func (h *hints) add(later hints) {
 	if h.Digits == nil {
@@ -135,9 +114,6 @@ func (h *hints) add(later hints) {
 		if !slices.ContainsFunc(h.Notices, func(o Notice) bool { return o.Field == n.Field && o.Refuses >= n.Refuses }) {
 			h.Notices = append(h.Notices, n)
 		}
-	}
-	for text, found := range later.Missing {
-		h.Missing[text] = h.Missing[text] || found
 	}
 }
 
@@ -200,11 +176,6 @@ func (s *Set) settingNotices() (all []Notice) {
 			note("it reads the same values as field %s, the libsvm indices %s: give each field its own range, such as column: 1-100", other, how.column)
 		} else {
 			note("it reads column %q in the same way as field %s, so the model sees these values twice: check its column", f.Column, other)
-		}
-	}
-	for _, text := range s.schema.Missing {
-		if !s.found.Hints.Missing[text] {
-			all = append(all, Notice{Text: fmt.Sprintf("data.missing lists %q, which no column of the job has: correct or remove it", text)})
 		}
 	}
 	if h := s.schema.Held; h != nil {

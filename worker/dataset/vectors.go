@@ -376,8 +376,8 @@ func (s *Set) Vectors() (all []job.FoundVectors) {
 // sampledVectorsMin is how many ids of the vectors a sample of a large vocabulary must be expected to have, before having none counts.
 const sampledVectorsMin = 20
 
-// vectorNotices reports how many of the vectors belong to values of the training data, and the other
-// way round: ids that are spelled otherwise would be missed silently.
+// vectorNotices names the fields whose vectors and training values mostly have different ids. Ids that are spelled
+// otherwise would be missed silently.
 func (s *Set) vectorNotices() (all []Notice) {
 	for _, b := range s.begun {
 		words := s.vocabulary.fields[b.field].words
@@ -394,6 +394,9 @@ func (s *Set) vectorNotices() (all []Notice) {
 		}
 		level := known.level
 		words.mu.Unlock()
+		if 2*(met<<level) >= min(len(b.keys), values<<level) {
+			continue
+		}
 		about := ""
 		if level > 0 {
 			about = "about "

@@ -132,6 +132,7 @@ func TestVectorsAndDataAreCompared(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"train.csv": "label,item\n1,a\n0,b\n1,c\n", "some.csv": "item,v0\na,1\nb,2\na,1\nz,3\n", "none.csv": "item,v0\nA,1\n",
+		"few.csv": "item,v0\na,1\nB,2\na,1\nC,3\n",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -139,7 +140,8 @@ func TestVectorsAndDataAreCompared(t *testing.T) {
 	}
 	digests := map[string]bool{}
 	for file, want := range map[string]string{
-		"some.csv": "there are vectors of 3 ids, and 3 values in the training data: 2 are in both",
+		"some.csv": "",
+		"few.csv":  "there are vectors of 3 ids, and 3 values in the training data: 1 are in both",
 		"none.csv": "there are vectors of 1 ids, and 3 values in the training data: 0 are in both; are the ids spelled as in the data?",
 	} {
 		s, err := Open(context.Background(), withVectors(dir, job.Vectors{File: file}), slog.New(slog.DiscardHandler))
@@ -147,12 +149,12 @@ func TestVectorsAndDataAreCompared(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Close()
-		if n := s.Notices(); len(n) == 0 || n[0].Text != want || n[0].Field != "item" {
+		if n := s.Notices(); (len(n) == 0) != (want == "") || want != "" && (n[0].Text != want || n[0].Field != "item") {
 			t.Errorf("%s: notices %v, want %q", file, n, want)
 		}
 		digests[s.Digest()] = true
 	}
-	if len(digests) != 2 {
+	if len(digests) != 3 {
 		t.Error("other vectors have the same digest of the data")
 	}
 }

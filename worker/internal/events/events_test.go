@@ -123,7 +123,7 @@ func TestAnUpdateSkipsWhatTheModelHas(t *testing.T) {
 	for _, step := range must(f.HeldOut(t.Context())) {
 		measured += step.Len()
 	}
-	if measured != len(want) || f.Update.Events != fresh || !strings.Contains(fmt.Sprint(f.Notices), "7,000") {
+	if measured != len(want) || f.Update.Events != fresh || strings.Contains(fmt.Sprint(f.Notices), "skipped") {
 		t.Errorf("%d choices of %d events are measured on, and the notices are %q", measured, f.Update.Events, f.Notices)
 	}
 	if _, _, err := build(t, earlier, nil, lines[:known]); !errors.As(err, new(*dataset.InputError)) {

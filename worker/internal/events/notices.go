@@ -64,7 +64,6 @@ func (at *plan) noteSurvey(s *survey, e *job.Events, listed []uint64) error {
 
 // noteSorted tells what only the sorted histories show.
 func (at *plan) noteSorted(s sorted, e *job.Events) {
-	at.note(s.Overlap.Known, "events that are skipped because the earlier model already has them")
 	if s.Outside > 0 {
 		at.tell("events with a time far outside the log's span, such as %s in column %q, which count as the oldest because their clock seems wrong: %s",
 			at.Span.Show(s.Example), e.Time, show.Grouped(s.Outside))

@@ -13,7 +13,6 @@ const (
 	OddBytes                    // text that is not UTF-8
 	OddQuotes                   // a quoted value over many lines
 	OddRow                      // a row of separators
-	OddHeader                   // the header again
 	OddTitle                    // lines above the header
 	OddQuoted                   // values that look quoted in a file whose quotes are text
 	OddKinds
@@ -28,7 +27,6 @@ func (o Oddity) Thing() string {
 		OddBytes:  "text that is not UTF-8",
 		OddQuotes: "quoted values over several lines",
 		OddRow:    "rows of bare separators",
-		OddHeader: "their header again",
 		OddTitle:  "a title above their header",
 		OddQuoted: "quotes that are read as text",
 	}[o]

@@ -23,8 +23,7 @@ func (t *textFile) look(record []byte, line, spans int, skipped bool) {
 	}
 	switch {
 	case !skipped || s.comments || bytes.IndexByte(record, s.delim) < 0:
-	case s.repeats(record):
-		t.note(fault.OddHeader, line, 1)
+	case s.repeats(record): // files were joined with their headers
 	default:
 		t.note(fault.OddRow, line, 1)
 	}
