@@ -37,10 +37,11 @@ func TestJSONOutputHasEveryWarningAsAnEvent(t *testing.T) {
 	a.warningLog().With("file", "a.csv").Warn("skip bad record", "number", 1)
 	a.warningLog().Info("open the file")
 	seed := &report.Result{Warnings: []string{"of the \"scores\"\n"}, Notices: []dataset.Notice{{Field: "tags", Text: "of the data"}}}
+	seed.Gate = &report.Verdict{Passed: true, Notes: []string{"the models are compared before the final stage", "of the gate"}}
 	if err := a.printResult(outputJSON, seed); err != nil {
 		t.Fatal(err)
 	}
-	want := []string{"a doubt", "skip bad record: file=a.csv number=1", "of the \"scores\"\n", "field tags: of the data"}
+	want := []string{"a doubt", "skip bad record: file=a.csv number=1", "of the \"scores\"\n", "field tags: of the data", "of the gate"}
 	if got := eventTexts(t, errs.String(), "warning"); !slices.Equal(got, want) {
 		t.Errorf("the warnings are %q, want %q", got, want)
 	}

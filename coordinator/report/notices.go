@@ -19,7 +19,7 @@ func NoticesOf(s *proto.JobStatus) (all []dataset.Notice) {
 // NoteworthyOf is NoticesOf without the notices that only a report shows.
 func NoteworthyOf(s *proto.JobStatus) []dataset.Notice { return dataset.Noteworthy(NoticesOf(s)) }
 
-// Routine reports whether every run of a job with late labels has a notice. A terminal and a follower do not show it.
+// Routine reports whether a notice, or a note of the publishing gate, comes with every job that has late labels or a final stage.
 func Routine(notice string) bool {
-	return strings.Contains(notice, "wait for late labels: keep their files")
+	return strings.Contains(notice, "wait for late labels: keep their files") || strings.Contains(notice, "compared before the final stage")
 }
