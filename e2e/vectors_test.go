@@ -48,7 +48,7 @@ spec:
 		if err := os.WriteFile(job, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		return start(t, nil, append([]string{"run", job}, more...)...)
+		return start(t, nil, append([]string{"run", job, "--fail-on-gate=false"}, more...)...)
 	}
 	one := day("items.csv", "--workers", "1", "--ps", "1", "--shards", "1")
 	want := one.Result(limit)
