@@ -50,17 +50,43 @@ func openAzure(ctx context.Context, u *url.URL) (*blob.Bucket, error) {
 	if account == "" {
 		return nil, errors.New("the storage account is not known: add ?storage_account=NAME, or set AZURE_STORAGE_ACCOUNT")
 	}
-	opener := azureblob.URLOpener{ServiceURLOptions: *usual,
-		MakeClient: func(service azureblob.ServiceURL, _ azureblob.ContainerName) (*container.Client, error) {
-			return clientOfAzure(usual, service, account, u.Host)
-		}}
-	return opener.OpenBucketURL(ctx, u)
+	service, err := serviceOfAzure(usual, u.Query())
+	if err != nil {
+		return nil, err
+	}
+	client, err := clientOfAzure(usual, service, account, u.Host)
+	if err != nil {
+		return nil, err
+	}
+	return azureblob.OpenBucket(ctx, client, nil)
+}
+
+// serviceOfAzure returns the address of an account. The settings of a location take precedence over usual, those of the environment.
+// The driver's own function refuses private clouds, and emulators on other hosts. clientOfAzure decides who may get a token.
+func serviceOfAzure(usual *azureblob.ServiceURLOptions, settings url.Values) (string, error) {
+	account := cmp.Or(settings.Get("storage_account"), usual.AccountName)
+	domain := cmp.Or(settings.Get("domain"), usual.StorageDomain, "blob.core.windows.net")
+	protocol := cmp.Or(settings.Get("protocol"), usual.Protocol, "https")
+	if protocol != "http" && protocol != "https" {
+		return "", fmt.Errorf("the protocol is %q, and must be https or http", protocol)
+	}
+	emulator, badEmulator := strconv.ParseBool(cmp.Or(settings.Get("localemu"), strconv.FormatBool(usual.IsLocalEmulator)))
+	cdn, badCDN := strconv.ParseBool(cmp.Or(settings.Get("cdn"), strconv.FormatBool(usual.IsCDN)))
+	switch {
+	case badEmulator != nil || badCDN != nil:
+		return "", errors.New("localemu and cdn must be true or false")
+	case emulator || strings.HasPrefix(domain, "127.0.0.1") || strings.HasPrefix(domain, "localhost"):
+		return protocol + "://" + domain + "/" + account, nil
+	case cdn:
+		return protocol + "://" + domain, nil
+	}
+	return protocol + "://" + account + "." + domain, nil
 }
 
 // clientOfAzure takes the first credentials that the environment has. usual is what it says of the service, which the
 // location may have changed.
-func clientOfAzure(usual *azureblob.ServiceURLOptions, service azureblob.ServiceURL, account, name string) (*container.Client, error) {
-	address, err := url.JoinPath(string(service), name)
+func clientOfAzure(usual *azureblob.ServiceURLOptions, service, account, name string) (*container.Client, error) {
+	address, err := url.JoinPath(service, name)
 	if err != nil {
 		return nil, err
 	}
@@ -72,9 +98,10 @@ func clientOfAzure(usual *azureblob.ServiceURLOptions, service azureblob.Service
 	key, owner := os.Getenv("AZURE_STORAGE_KEY"), os.Getenv("AZURE_STORAGE_ACCOUNT")
 	connection := cmp.Or(os.Getenv("AZURE_STORAGE_CONNECTION_STRING"), os.Getenv("AZURE_STORAGEBLOB_CONNECTIONSTRING"))
 	if usual.SASToken != "" { // whoever gets a request has the token, so a job must not choose where it goes
-		if meant, err := azureblob.NewServiceURL(usual); err != nil || meant != service {
+		if meant, err := serviceOfAzure(usual, nil); err != nil || usual.AccountName == "" || meant != service {
 			return nil, errors.New("AZURE_STORAGE_SAS_TOKEN is sent only to the account that AZURE_STORAGE_ACCOUNT names: set that variable, and name no other account or domain in the URL")
 		}
+		address += "?" + usual.SASToken
 	}
 	switch {
 	case key != "" && (owner != "" || usual.SASToken == "" && connection == ""):
@@ -102,8 +129,8 @@ func clientOfAzure(usual *azureblob.ServiceURLOptions, service azureblob.Service
 }
 
 // trustedInAzure reports whether a service may get a bearer token, with which it could reach any account.
-func trustedInAzure(usual *azureblob.ServiceURLOptions, service azureblob.ServiceURL) bool {
-	u, err := url.Parse(string(service))
+func trustedInAzure(usual *azureblob.ServiceURLOptions, service string) bool {
+	u, err := url.Parse(service)
 	domains := []string{"blob.core.windows.net", "blob.storage.azure.net", "blob.core.usgovcloudapi.net", "blob.core.chinacloudapi.cn", usual.StorageDomain}
 	return err == nil && slices.ContainsFunc(domains, func(d string) bool { return d != "" && strings.HasSuffix("."+u.Host, "."+d) })
 }
