@@ -35,7 +35,7 @@ func TestRulesOfAList(t *testing.T) {
 		impressions += fmt.Sprintf("p%d,%t\n", i%shopItems, i%4 == 0)
 	}
 	writeText(t, shop.at("ranker.csv"), impressions)
-	cli(t, 0, "run", shop.at("ranker.csv"), "--workdir", shop.at("ranker"), "--page=off", "--set=spec.train.epochs=1")
+	cli(t, 0, "run", shop.at("ranker.csv"), "--workdir", shop.at("ranker"), "--page=off", "--set=spec.train.epochs=1", "--type=item=categorical")
 	s := serve(t, "--model", shop.at("run"), "--model", "ranker="+shop.at("ranker"), "--catalog", shop.at("items.csv"))
 
 	for _, ranker := range []wish{nil, {"model": "ranker", "candidates": 20}} {

@@ -140,6 +140,18 @@ func TestModelChecks(t *testing.T) {
 	}
 }
 
+func TestALossNearZeroMayRiseByATrifle(t *testing.T) {
+	scores := func(miss float32) *scored {
+		return newScored(new(job.Job).Head(), slices.Repeat([]float32{miss, 1 - miss}, 2500), slices.Repeat([]float32{0, 1}, 2500), nil)
+	}
+	for miss, want := range map[float32]string{0.005: "", 0.02: "model_log_loss"} {
+		gate := checks{Gate: new(job.Gate).Filled(), verdict: &report.Verdict{}}
+		if gate.models(scores(0.002), scores(miss), "test", history{}); failures(gate) != want {
+			t.Errorf("a rise from 0.002 to %v fails %q, want %q", miss, failures(gate), want)
+		}
+	}
+}
+
 // On a real log of bookings, 27 held-out records with many copies once held a sound day back for good.
 func TestAFollowerComparesModelsOnlyOnAHoldoutThatIsLargeEnough(t *testing.T) {
 	scores := func(records int, p float32) *scored {

@@ -189,6 +189,10 @@ func comparison(was, now *scored, split string) *report.ModelComparison {
 		CurrentAUC: report.Measure(was.AUC), NewAUC: report.Measure(now.AUC), CurrentLogLoss: was.LogLoss, NewLogLoss: now.LogLoss}
 }
 
+// leastLossShare is the share of a constant's log loss below which a classifier counts as perfect. A loss near zero can double
+// although no prediction has changed noticeably, so its rise is measured against this share.
+const leastLossShare = 0.1
+
 // models checks the new model's metrics against the current model's, on the same records.
 func (c checks) models(was, now *scored, split string, h history) {
 	// A few held-out records may mostly be copies of one, such as the bookings of a group, and chance would then hold a sound day back.
@@ -215,19 +219,20 @@ func (c checks) models(was, now *scored, split string, h history) {
 			main.Metric, main.Current, main.New = metric, report.Measure(a.Result.Values[metric]), report.Measure(b.Result.Values[metric])
 			ranking(ranked, x.mean(), y.mean(), x.pairedError(y))
 		}
+		reference := max(a.LogLoss, leastLossShare*b.Result.BaseLoss)
 		switch t.Type {
 		case network.Regression:
 			x, _ := was.concordance(k, 0)
 			y, _ := now.concordance(k, 0)
 			own(eval.RMSE, "a concordance", x, y)
-			loss, rise = "loss", rise*now.missingTail(k, h.numbers(t.Name))
+			loss, reference, rise = "loss", a.LogLoss, rise*now.missingTail(k, h.numbers(t.Name))
 		case network.Multiclass:
 			own(eval.Accuracy, "an accuracy", was.accuracy(k), now.accuracy(k))
 			fallthrough // a dominant class blinds the accuracy
 		default:
 			ranking("an AUC", a.AUC, b.AUC, a.AUCError(b))
 		}
-		if b.LogLoss-a.LogLoss > max(rise*a.LogLoss, sigmas*a.LogLossError(b)) {
+		if b.LogLoss-a.LogLoss > max(rise*reference, sigmas*a.LogLossError(b)) {
 			c.fail(report.GateFailure{Check: job.CheckModelLogLoss}, "the new model has a %s of %.4f on the %s split, and the current one %.4f", loss, b.LogLoss, split, a.LogLoss)
 		}
 		if !now.head.Plain {
