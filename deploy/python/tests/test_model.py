@@ -246,3 +246,12 @@ def test_a_budget_gives_the_metrics_of_the_small_model(clicks):
     small = fathom.train(clicks, settings=QUICK, budget="50%")
     for split in "valid", "test":
         assert small.metrics[split]["auc"] == small.result["metrics"][split]["auc"] != small.result["full_model_metrics"][split]["auc"]
+
+
+def test_one_record_of_a_list_cannot_leave_out_a_needed_column(model):
+    whole = {"user_id": 3, "page": "p1", "price": 2.5}
+    for call in (model.predict, model.explain):
+        with pytest.raises(fathom.InputError, match=r'record 2\b.*"page"'):
+            call([whole, whole, {"user_id": 3, "pgae": "p1", "price": 2.5}])
+    # Training has had records without a price.
+    assert model.predict([whole, {"user_id": 3, "page": "p1"}]) == model.predict([whole, whole | {"price": None}])

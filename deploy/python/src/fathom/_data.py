@@ -59,6 +59,16 @@ def to_arrow(data: Data, guessed: Callable[[str], bool] = lambda _: False) -> pa
     raise InputError(f"fathom cannot read data of type {type(data).__name__}: give a table with named columns, or paths and URLs")
 
 
+def differing_keys(data: Data, names: Collection[str]) -> list[int]:
+    """Return the index of the first record with each set of keys, if only some records of a list have one of the named columns."""
+    if not isinstance(data, list | tuple) or not all(isinstance(record, Mapping) for record in data):
+        return []
+    firsts: dict[frozenset[Any], int] = {}
+    for index, record in enumerate(data):
+        firsts.setdefault(frozenset(record), index)
+    return list(firsts.values()) if len({keys.intersection(names) for keys in firsts}) > 1 else []
+
+
 def few(data: Data, names: Collection[str]) -> dict[str, list[Any]] | None:
     """Return some columns of a short list of records, if JSON carries their values exactly as Arrow would. Otherwise return None."""
     if type(data) is not list or not 0 < len(data) <= FEW_RECORDS or not all(type(record) is dict for record in data):

@@ -5,6 +5,7 @@ import hashlib
 import html
 import json
 import os
+import re
 import shutil
 import tempfile
 from collections.abc import Collection, Iterable, Iterator, Mapping
@@ -181,6 +182,7 @@ class Model:
         high. `by` names columns whose values are measured apart. `against` is a second model, or the column with the scores of
         another program, and adds the paired difference. Options are flags, such as group="request" or threshold=[0.1, 0.3].
         """
+        self._check_keys(data)
         other = against if isinstance(against, Model) else None
         if against is not None and not isinstance(against, Model):
             options["against_column"] = [against] if isinstance(against, str) else list(against)
@@ -196,6 +198,7 @@ class Model:
         The result has the columns prediction, base, and contribution.NAME for each input column. The last two add up to the logit.
         `background` has typical records to compare with, of which 32 are taken. The default is one record of missing values.
         """
+        self._check_keys(data)
         with self._exchange() as (given, _):
             files = _data.files(background, given, self._labels())
             return self._score(data, keep, explain=True, background=files, **options)
@@ -208,9 +211,26 @@ class Model:
         Options are flags that say how to read files, such as delimiter=";". The model of an event log needs only the log's columns
         of the user and the item.
         """
+        self._check_keys(data)
         if keep is None and not options and (scores := self._predict_few(data)) is not None:
             return scores
         return self._score(data, keep, **options)
+
+    def _check_keys(self, data: Data) -> None:
+        """Refuse a list in which a record lacks a column that the model needs. A table would hide that as a missing value."""
+        firsts = _data.differing_keys(data, self._columns)
+        if not firsts:
+            return
+        labels = self._labels()
+        lines = (json.dumps({str(key): None for key in data[index] if key not in labels}) + "\n" for index in firsts)
+        with Folder() as scratch:
+            file = scratch / "keys.jsonl"  # the binary has the rules, and applies them to JSON Lines
+            file.write_text("".join(lines))
+            try:
+                self._ask("predict", file, quiet=True, output="arrow")
+            except InputError as error:
+                where = re.escape(str(file)) + r":(\d+)"
+                raise InputError(re.sub(where, lambda found: f"record {firsts[int(found[1]) - 1]}", str(error))) from None
 
     def _labels(self) -> set[str]:
         job = self.spec["data"]
