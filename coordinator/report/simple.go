@@ -92,7 +92,8 @@ func (r *Result) remedy() string {
 const aucAhead, lossAhead = 0.0005, 0.002
 
 // AddLinear adds the comparisons that have the linear baseline, and a warning if it beats the model of that name.
-func (r *Result) AddLinear(l Linear, compared map[string]Comparison, model string) {
+// budgeted says that a serving budget exports a smaller model than the compared one.
+func (r *Result) AddLinear(l Linear, compared map[string]Comparison, model string, budgeted bool) {
 	if r.Linear = &l; r.Compared == nil {
 		r.Compared = map[string]Comparison{}
 	}
@@ -114,7 +115,11 @@ func (r *Result) AddLinear(l Linear, compared map[string]Comparison, model strin
 	if model != "lr" {
 		remedy += ", or set spec.model.name: lr"
 	}
-	r.warnOfScores(fmt.Sprintf("on %s the linear baseline beats the model (%s); %s", strings.Join(splits, " and "), figures, remedy))
+	beaten := "the model"
+	if budgeted {
+		beaten = "the " + FullModel
+	}
+	r.warnOfScores(fmt.Sprintf("on %s the linear baseline beats %s (%s); %s", strings.Join(splits, " and "), beaten, figures, remedy))
 }
 
 // comparisonRows is a table with a head; nil if nothing is compared.

@@ -12,7 +12,7 @@ func TestABaselineThatWinsIsWarnedOfOnce(t *testing.T) {
 	r := &Result{Metrics: map[string]Quality{"valid": q, "test": q}, Importance: &Importance{Split: "valid", Samples: 200, Features: []Feature{{Name: "user\x1b", AUCLoss: 0.1}, {Name: "page", AUCLoss: -1e-6}}}}
 	r.addConstant()
 	c := Comparison{Samples: 500, Model: Scores{0.6, 0.68}, Linear: &Scores{0.7, 0.6}, Constant: ConstantScores(0.5)}
-	r.AddLinear(Linear{Samples: 9000, Sampled: true}, map[string]Comparison{"valid": c, "test": c}, "deepfm")
+	r.AddLinear(Linear{Samples: 9000, Sampled: true}, map[string]Comparison{"valid": c, "test": c}, "deepfm", false)
 	var out strings.Builder
 	r.WriteSummary(&out)
 	said := strings.Join(strings.Fields(out.String()), " ")
@@ -21,5 +21,13 @@ func TestABaselineThatWinsIsWarnedOfOnce(t *testing.T) {
 		if strings.Count(said, want) != 1 || strings.Contains(said, "\x1b") {
 			t.Errorf("%q is not there once:\n%s", want, out.String())
 		}
+	}
+}
+
+func TestUnderABudgetTheBaselineIsSaidToBeatTheFullModel(t *testing.T) {
+	var r Result
+	r.AddLinear(Linear{}, map[string]Comparison{"valid": {Model: Scores{0.6, 0.8}, Linear: &Scores{0.7, 0.6}}}, "fm", true)
+	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], "beats the full model") {
+		t.Errorf("the warnings are %q", r.Warnings)
 	}
 }

@@ -205,7 +205,7 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, l *baselin
 		}
 		compared[split] = c
 	}
-	r.AddLinear(report.Linear{Samples: uint64(len(l.Records)), Sampled: !l.whole, L2: penalty}, compared, m.Job.Spec.Model.Name)
+	r.AddLinear(report.Linear{Samples: uint64(len(l.Records)), Sampled: !l.whole, L2: penalty}, compared, m.Job.Spec.Model.Name, m.Job.Spec.Budget.Serves())
 	return nil
 }
 
