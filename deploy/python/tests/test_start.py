@@ -61,7 +61,7 @@ def outcome(model, data):
 )
 def test_a_few_records_get_the_scores_and_warnings_of_a_table(model, change, fast):
     record = {"user_id": 7, "page": "p3", "price": 2.5} | change
-    for records in [record], [record, {"user_id": None}, record]:
+    for records in [record], [record, {"user_id": None, "page": None}, record]:
         assert outcome(model, records) == outcome(model, pa.Table.from_pylist(records) if fast else tuple(records))
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
