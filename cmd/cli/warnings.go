@@ -49,7 +49,7 @@ func (a *app) warningLog() *slog.Logger { return slog.New(warningHandler{app: a}
 
 type warningHandler struct {
 	app *app
-	// attributes are those of Logger.With, each as " key=value".
+	// attributes has the pairs that Logger.With has added, each as " key=value".
 	attributes string
 }
 

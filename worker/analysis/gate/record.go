@@ -35,7 +35,7 @@ type record struct {
 	HeldOut byTask `json:"held_out,omitempty"`
 	// Fit has the same metrics of a model from scratch on its first training file, for lack of held-out records.
 	Fit byTask `json:"fit,omitempty"`
-	// Recall is that of a recommender, or of its last ancestor with enough held-out events.
+	// Recall is a recommender's held-out recall, or the recall of its last ancestor with enough held-out events.
 	Recall *recall `json:"recall,omitempty"`
 	// Columns are those that the files of the model and its ancestors have had, whether the job reads them or not.
 	Columns []string `json:"columns,omitempty"`

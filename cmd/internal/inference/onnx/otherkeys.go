@@ -11,8 +11,8 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// otherKeys are those of trained rows that need no string of their own, and that only the records can tell. In a shared
-// table, these rows look like those of missing strings.
+// otherKeys are the keys of trained rows that need no string of their own, and that only the records can tell. In a shared
+// table, these rows look like the rows of missing strings.
 type otherKeys struct {
 	// recorded has, by field, the keys of the crosses, and the keys that a field with a scoring value had in training.
 	recorded map[int][]shard.Key
