@@ -77,6 +77,6 @@ ci: ## run everything that a change must pass
 
 proto: ## regenerate the *.pb.go files (needs protoc, protoc-gen-go, protoc-gen-go-grpc)
 	protoc --go_out=. --go_opt=module=github.com/fathom-train/fathom \
-	  --go-grpc_out=. --go-grpc_opt=module=github.com/fathom-train/fathom proto/*.proto cmd/internal/inference/serve/triton/*.proto
+	  --go-grpc_out=. --go-grpc_opt=module=github.com/fathom-train/fathom proto/*.proto cmd/internal/serve/triton/*.proto
 
 .PHONY: quick full quality check stress help build image release models test race lint quickstart ci proto sim defects faults

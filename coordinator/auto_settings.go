@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/internal/monitor"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/monitor"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/coordinator/task"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // open reports whether settings of the job wait for the workers to read the data. Its tables are

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // openJob leaves all of its training to the rows, which the file does not tell.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // Between the best validation of an event log and its final stage, a worker fits the blend on the held-out events and measures

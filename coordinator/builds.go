@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/proto/control"
 )
 
 // namedMax bounds how many nodes of one build are named.
@@ -45,7 +45,7 @@ func (l *leader) upgrading(now time.Time) bool {
 		return false
 	}
 	for _, n := range l.nodes {
-		if n.alive(now) && n.report.GetBuild() != client.Build() {
+		if n.alive(now) && n.report.GetBuild() != control.Build() {
 			return true
 		}
 	}

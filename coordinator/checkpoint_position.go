@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/internal/monitor"
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/monitor"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -142,7 +142,7 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 	if err != nil {
 		return nil, fmt.Errorf("position of the checkpoint: %w", err)
 	}
-	if client.Ended(p.status.GetPhase()) {
+	if control.Ended(p.status.GetPhase()) {
 		return nil, errors.New("position of the checkpoint: the job has ended there")
 	}
 	if len(j.Spec.Auto) > 0 || j.Spec.From != nil || j.Spec.Data.NeedsFit() || j.Spec.Data.Holdout.AwaitsBound() || j.Spec.Data.LabelDelay.Open() {

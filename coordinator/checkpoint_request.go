@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/internal/continuous"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -50,7 +50,7 @@ func (c *checkpoints) abandon(err error) {
 }
 
 // Checkpoint makes a checkpoint of a job and answers when it exists. Without a pin, the job may be done, as long as the servers hold its model.
-func (c *control) Checkpoint(ctx context.Context, r *proto.CheckpointRequest) (*proto.CheckpointInfo, error) {
+func (c *controlService) Checkpoint(ctx context.Context, r *proto.CheckpointRequest) (*proto.CheckpointInfo, error) {
 	var result <-chan checkpointResult
 	late := false
 	l, e, err := c.lookAt(ctx, r.GetJob(), func(l *leader, e *entry) (err error) {
@@ -140,7 +140,7 @@ func (l *leader) checkpointLate(ctx context.Context, e *entry, dir string) (*pro
 		defer l.mu.Unlock()
 		r := l.run
 		if r == nil || r.entry != e {
-			return fmt.Errorf("%w, but another job's or none", continuous.ErrNotHeld)
+			return fmt.Errorf("%w, but another job's or none", follower.ErrNotHeld)
 		}
 		hash = e.position.status.GetModelHash()
 		c := r.checkpoints
@@ -150,7 +150,7 @@ func (l *leader) checkpointLate(ctx context.Context, e *entry, dir string) (*pro
 			c.late, c.attempt.reached, ordered = true, now, true
 		}
 		if a := c.attempt; ordered && a != nil && !a.committing && slices.Contains(a.writers, "") && now.Sub(a.begun) > serverPatience {
-			c.giveUp(a, now, fmt.Errorf("%w: no server that holds shard %d is in service", continuous.ErrNotHeld, slices.Index(a.writers, "")))
+			c.giveUp(a, now, fmt.Errorf("%w: no server that holds shard %d is in service", follower.ErrNotHeld, slices.Index(a.writers, "")))
 		}
 		return nil
 	}
@@ -161,7 +161,7 @@ func (l *leader) checkpointLate(ctx context.Context, e *entry, dir string) (*pro
 		select {
 		case a := <-result:
 			if a.err == nil && a.info.GetStateHash() != hash {
-				return nil, fmt.Errorf("%w: their state has the hash %s, not %s", continuous.ErrNotHeld, a.info.GetStateHash(), hash)
+				return nil, fmt.Errorf("%w: their state has the hash %s, not %s", follower.ErrNotHeld, a.info.GetStateHash(), hash)
 			}
 			return a.info, a.err
 		case <-time.After(tick):

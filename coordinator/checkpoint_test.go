@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -298,15 +298,15 @@ func TestASupernetServesOnlySearchesThatNeedWhatItLearned(t *testing.T) {
 		c.worker("worker-0", simWorker{digest: "d", stepMs: 500}, "c0")
 		ctl := c.control("c0")
 		searches := map[string]job.Search{
-			"widths only":                             {Strategy: search.Random, Generations: 1, Population: 1},
-			"a soft width per field":                  {Strategy: search.DNIS},
-			"a gate per dimension":                    {Strategy: search.DNIS, Gates: &job.Gates{Kind: job.GateDimension}},
-			"probabilities of the widths [1 2 3 4]":   {Strategy: search.AutoDim},
-			"gates of samples in 4 clusters":          {Strategy: search.IHAS},
-			"soft thresholds per field":               {Strategy: search.PEP},
-			"soft thresholds per value":               {Strategy: search.PEP, Pruning: &job.Pruning{Per: job.PerValue}},
-			"hard thresholds per field by norm l1":    {Strategy: search.Random, Pruning: &job.Pruning{}},
-			"hard thresholds per field by norm l1, a": {Strategy: search.Random, Pruning: &job.Pruning{}, OOV: true},
+			"widths only":                             {Strategy: strategy.Random, Generations: 1, Population: 1},
+			"a soft width per field":                  {Strategy: strategy.DNIS},
+			"a gate per dimension":                    {Strategy: strategy.DNIS, Gates: &job.Gates{Kind: job.GateDimension}},
+			"probabilities of the widths [1 2 3 4]":   {Strategy: strategy.AutoDim},
+			"gates of samples in 4 clusters":          {Strategy: strategy.IHAS},
+			"soft thresholds per field":               {Strategy: strategy.PEP},
+			"soft thresholds per value":               {Strategy: strategy.PEP, Pruning: &job.Pruning{Per: job.PerValue}},
+			"hard thresholds per field by norm l1":    {Strategy: strategy.Random, Pruning: &job.Pruning{}},
+			"hard thresholds per field by norm l1, a": {Strategy: strategy.Random, Pruning: &job.Pruning{}, OOV: true},
 		}
 		text := func(of job.Search) []byte {
 			return spec(t, "search", into(dir, func(j *job.Job) {
@@ -322,7 +322,7 @@ func TestASupernetServesOnlySearchesThatNeedWhatItLearned(t *testing.T) {
 			if _, err := ctl.Cancel(t.Context(), "search"); err != nil {
 				t.Fatal(err)
 			}
-			await(t, ctl, "search", func(s *proto.JobStatus) bool { return client.Ended(s.GetPhase()) })
+			await(t, ctl, "search", func(s *proto.JobStatus) bool { return control.Ended(s.GetPhase()) })
 		}
 		for has, at := range from {
 			for wants, of := range searches {
@@ -339,7 +339,7 @@ func TestASupernetServesOnlySearchesThatNeedWhatItLearned(t *testing.T) {
 				}
 			}
 		}
-		if _, err := ctl.Restore(t.Context(), text(job.Search{Strategy: search.PEP}), from["a soft width per field"]); err == nil || !strings.Contains(err.Error(), "train a supernet without --restore") {
+		if _, err := ctl.Restore(t.Context(), text(job.Search{Strategy: strategy.PEP}), from["a soft width per field"]); err == nil || !strings.Contains(err.Error(), "train a supernet without --restore") {
 			t.Errorf("restore: %v", err)
 		}
 	})

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // A job that is submitted to a standing cluster gets the numbers of workers, servers and replicas that it does not give

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // unsized is a job as fathom submit sends it if its file says nothing of the cluster.

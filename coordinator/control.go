@@ -16,10 +16,10 @@ import (
 	"google.golang.org/grpc/status"
 	pb "google.golang.org/protobuf/proto"
 
-	"github.com/fathom-train/fathom/coordinator/internal/continuous"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
@@ -37,8 +37,8 @@ const (
 	watchInterval = 200 * time.Millisecond
 )
 
-// control serves the command line.
-type control struct {
+// controlService serves the command line.
+type controlService struct {
 	proto.UnimplementedControlServer
 	proto.UnimplementedFollowersServer
 	proto.UnimplementedShardsServer
@@ -46,7 +46,7 @@ type control struct {
 }
 
 // look calls f while the leader's mu is held.
-func (c *control) look(ctx context.Context, f func(*leader) error) (*leader, error) {
+func (c *controlService) look(ctx context.Context, f func(*leader) error) (*leader, error) {
 	l, err := c.service.leading(ctx)
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (c *control) look(ctx context.Context, f func(*leader) error) (*leader, err
 }
 
 // lookAt is look at a job; the newest one if the name is empty.
-func (c *control) lookAt(ctx context.Context, name string, f func(*leader, *entry) error) (l *leader, e *entry, err error) {
+func (c *controlService) lookAt(ctx context.Context, name string, f func(*leader, *entry) error) (l *leader, e *entry, err error) {
 	l, err = c.look(ctx, func(l *leader) error {
 		if e, err = l.get(ctx, name); err != nil {
 			return err
@@ -68,7 +68,7 @@ func (c *control) lookAt(ctx context.Context, name string, f func(*leader, *entr
 }
 
 // Submit stores a job.
-func (c *control) Submit(ctx context.Context, r *proto.SubmitRequest) (*proto.SubmitReply, error) {
+func (c *controlService) Submit(ctx context.Context, r *proto.SubmitRequest) (*proto.SubmitReply, error) {
 	l, err := c.service.leading(ctx)
 	if err != nil {
 		return nil, err
@@ -127,8 +127,8 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 		if l.publisher == nil {
 			return nil, errors.New("this coordinator cannot publish models")
 		}
-		asked.Written = continuous.Written(j)
-		p := continuous.Publication{Models: asked.Publish, Log: l.log}
+		asked.Written = follower.Written(j)
+		p := follower.Publication{Models: asked.Publish, Log: l.log}
 		if err := p.Prepare(ctx, j); err != nil {
 			return nil, err
 		}
@@ -287,7 +287,7 @@ func (l *leader) removeOldest() (map[*entry]bool, []store.Op) {
 }
 
 // List returns all jobs, newest first, without their specs.
-func (c *control) List(ctx context.Context, _ *proto.ListRequest) (*proto.ListReply, error) {
+func (c *controlService) List(ctx context.Context, _ *proto.ListRequest) (*proto.ListReply, error) {
 	reply := new(proto.ListReply)
 	_, err := c.look(ctx, func(l *leader) error {
 		now := time.Now()
@@ -300,7 +300,7 @@ func (c *control) List(ctx context.Context, _ *proto.ListRequest) (*proto.ListRe
 }
 
 // Status returns one job.
-func (c *control) Status(ctx context.Context, r *proto.StatusRequest) (*proto.JobStatus, error) {
+func (c *controlService) Status(ctx context.Context, r *proto.StatusRequest) (*proto.JobStatus, error) {
 	var s *proto.JobStatus
 	look := time.Tick(tick)
 	for {
@@ -336,7 +336,7 @@ func (l *leader) get(ctx context.Context, name string) (*entry, error) {
 }
 
 // Watch sends a job's status on every change.
-func (c *control) Watch(r *proto.StatusRequest, stream grpc.ServerStreamingServer[proto.JobStatus]) error {
+func (c *controlService) Watch(r *proto.StatusRequest, stream grpc.ServerStreamingServer[proto.JobStatus]) error {
 	l, e, err := c.lookAt(stream.Context(), r.GetJob(), func(*leader, *entry) error { return nil })
 	if err != nil {
 		return err
@@ -372,7 +372,7 @@ func (c *control) Watch(r *proto.StatusRequest, stream grpc.ServerStreamingServe
 }
 
 // Cancel ends a job; one that has ended stays as it is.
-func (c *control) Cancel(ctx context.Context, r *proto.CancelRequest) (*proto.JobStatus, error) {
+func (c *controlService) Cancel(ctx context.Context, r *proto.CancelRequest) (*proto.JobStatus, error) {
 	l, err := c.service.leading(ctx)
 	if err != nil {
 		return nil, err

@@ -13,7 +13,7 @@ import (
 )
 
 // Groups reports where the shards of a job are that are hosted now.
-func (c *control) Groups(ctx context.Context, r *proto.StatusRequest) (reply *proto.GroupsReply, err error) {
+func (c *controlService) Groups(ctx context.Context, r *proto.StatusRequest) (reply *proto.GroupsReply, err error) {
 	_, _, err = c.lookAt(ctx, r.GetJob(), func(l *leader, e *entry) error {
 		hosted := l.hosted()
 		if hosted == nil || hosted.entry != e || e.place == nil {
@@ -44,7 +44,7 @@ func (l *leader) replicaStatuses(r *run) (all []*proto.ReplicaStatus) {
 }
 
 // Drain makes a parameter server one that is to hold no replicas, or undoes it.
-func (c *control) Drain(ctx context.Context, r *proto.DrainRequest) (*proto.NodeStatus, error) {
+func (c *controlService) Drain(ctx context.Context, r *proto.DrainRequest) (*proto.NodeStatus, error) {
 	l, err := c.service.leading(ctx)
 	if err != nil {
 		return nil, err
@@ -91,7 +91,7 @@ func (l *leader) drain(name string, drain bool, now time.Time) (*write, error) {
 }
 
 // Nodes lists the members.
-func (c *control) Nodes(ctx context.Context, _ *proto.NodesRequest) (*proto.NodesReply, error) {
+func (c *controlService) Nodes(ctx context.Context, _ *proto.NodesRequest) (*proto.NodesReply, error) {
 	reply := new(proto.NodesReply)
 	_, err := c.look(ctx, func(l *leader) error {
 		reply.Nodes = l.nodeStatuses(time.Now())

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/internal/monitor"
+	"github.com/fathom-train/fathom/coordinator/monitor"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/version"
 )

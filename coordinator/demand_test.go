@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func demandOf(t *testing.T, s *Service) Demand {

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 )
 
 // TestHandoverOnRealEtcd runs in real time over loopback: the job a first
@@ -39,7 +39,7 @@ func TestHandoverOnRealEtcd(t *testing.T) {
 		}
 	}
 	first, stopFirst := start("c0")
-	ctl, err := client.Dial([]string{first.Addr()})
+	ctl, err := control.Dial([]string{first.Addr()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestHandoverOnRealEtcd(t *testing.T) {
 	second, stopSecond := start("c1")
 	defer stopSecond()
 	// The second does not lead; asked, it names the first.
-	other, err := client.Dial([]string{second.Addr()})
+	other, err := control.Dial([]string{second.Addr()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,9 +6,9 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // FuzzEvaluationBlock reads any bytes as what a worker found of a block, of every
@@ -28,7 +28,7 @@ func FuzzEvaluationBlock(f *testing.F) {
 		f.Add(text, text)
 	}
 	f.Fuzz(func(t *testing.T, one, two []byte) {
-		counts := &rowCounts{shards: make([]*search.Survey, 2)}
+		counts := &rowCounts{shards: make([]*strategy.Survey, 2)}
 		for _, found := range []findings{
 			&splitScores{blocks: new(eval.Collector)},
 			&candidateScores{scores: []*eval.Collector{{}, {}}, have: make([]uint64, 2)},

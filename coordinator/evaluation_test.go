@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestValidationsScoreASampleAndTheKeptModelAllRecords(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // writeFault is what happens at one write of all that the coordinators do.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // The final stage trains on the held-out records, after the model has been scored on them. The checkpoint of that measured

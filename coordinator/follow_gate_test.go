@@ -11,9 +11,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/fathom-train/fathom/coordinator/internal/continuous"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // gatedFolder rejects the files that have "bad" in their names, after calling meanwhile.
@@ -93,7 +93,7 @@ func TestNothingIsPublishedWithoutAVerdict(t *testing.T) {
 		c.worker("worker-0", simWorker{digest: "d"}, "c0")
 		ctl := c.control("c0")
 		registry := prometheus.NewRegistry()
-		registry.MustRegister(s.metrics.filesHeldBack, s.metrics.filesWaiting, s.metrics.days[continuous.GaugeRefused])
+		registry.MustRegister(s.metrics.filesHeldBack, s.metrics.filesWaiting, s.metrics.days[follower.GaugeRefused])
 		alerts, err := os.ReadFile("../deploy/monitoring/alerts.yaml")
 		if err != nil {
 			t.Fatal(err)

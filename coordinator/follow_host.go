@@ -6,49 +6,49 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/internal/continuous"
-	"github.com/fathom-train/fathom/coordinator/internal/errand"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/follower"
+	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// host is the leader as package continuous sees it: its Cluster and, under mu, its Jobs.
+// host is the leader as package follower sees it: its Cluster and, under mu, its Jobs.
 type host struct{ l *leader }
 
 // load sets up continuous training for a new leader.
 func (h host) load(ctx context.Context, s *Service) (err error) {
 	l, term := h.l, uint64(h.l.rights.Term())
-	l.errands = errand.Errands{Runners: h.runners, Ordered: l.poke, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
-	l.publication = continuous.Publication{Cluster: h, Publisher: s.publisher, Errands: &l.errands, Log: l.log, Job: s.publishedJob, Written: s.written, Models: s.models, Term: term}
-	l.follower, err = continuous.Load(ctx, continuous.Config{Cluster: h, Surroundings: s.surroundings, Errands: &l.errands, Log: l.log,
+	l.errands = remote.Errands{Runners: h.runners, Ordered: l.poke, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
+	l.publication = follower.Publication{Cluster: h, Publisher: s.publisher, Errands: &l.errands, Log: l.log, Job: s.publishedJob, Written: s.written, Models: s.models, Term: term}
+	l.follower, err = follower.Load(ctx, follower.Config{Cluster: h, Surroundings: s.surroundings, Errands: &l.errands, Log: l.log,
 		Prefix: l.keys.cluster, Identity: l.identity, ChainedRows: s.chainedRows, AwaitsFile: s.follows != nil}, s.store)
 	return err
 }
 
-func (w *write) exported() *continuous.Write { return &continuous.Write{Ops: w.ops, Apply: w.apply} }
+func (w *write) exported() *follower.Write { return &follower.Write{Ops: w.ops, Apply: w.apply} }
 
-func imported(w *continuous.Write) *write {
+func imported(w *follower.Write) *write {
 	if w == nil {
 		return nil
 	}
 	return &write{ops: w.Ops, apply: w.Apply}
 }
 
-func (h host) Commit(ctx context.Context, decide func(continuous.Jobs) (*continuous.Write, error)) error {
+func (h host) Commit(ctx context.Context, decide func(follower.Jobs) (*follower.Write, error)) error {
 	return h.l.commit(ctx, func(time.Time) (*write, error) {
 		w, err := decide(h)
 		return imported(w), err
 	})
 }
 
-func (h host) Admit(ctx context.Context, j *job.Job, snapshot []byte) (*continuous.Admission, error) {
+func (h host) Admit(ctx context.Context, j *job.Job, snapshot []byte) (*follower.Admission, error) {
 	a, err := h.l.admit(ctx, j, "")
 	if err != nil {
 		return nil, err
 	}
-	admitted := &continuous.Admission{Submit: func(chained, resumes bool) (uint64, *continuous.Write, error) {
+	admitted := &follower.Admission{Submit: func(chained, resumes bool) (uint64, *follower.Write, error) {
 		if a.resumes = resumes; chained {
 			a.before.origin.Chained = true
 		}
@@ -78,13 +78,13 @@ func (h host) Checkpoint(ctx context.Context, number uint64, dir string) (string
 	return info.GetLocation(), err
 }
 
-func (h host) runners() (all []errand.Runner) {
+func (h host) runners() (all []remote.Runner) {
 	h.l.mu.Lock()
 	defer h.l.mu.Unlock()
 	now := time.Now()
 	for _, n := range slices.Concat(h.l.live(rolePS, now), h.l.live(roleWorker, now)) {
 		if r := n.report.GetErrand(); r != nil && !n.report.GetLeaving() {
-			all = append(all, errand.Runner{Name: n.name, Worker: n.role == roleWorker, Incarnation: n.incarnation, Done: r.GetId(), Error: r.GetError(), Avoided: n.avoided(now)})
+			all = append(all, remote.Runner{Name: n.name, Worker: n.role == roleWorker, Incarnation: n.incarnation, Done: r.GetId(), Error: r.GetError(), Avoided: n.avoided(now)})
 		}
 	}
 	return all
@@ -99,11 +99,11 @@ func (h host) entry(number uint64) *entry {
 	return nil
 }
 
-func (e *entry) exported() *continuous.Job {
+func (e *entry) exported() *follower.Job {
 	if e == nil {
 		return nil
 	}
-	j := &continuous.Job{JobStatus: e.position.status, Number: e.number, Checkpoint: e.finalCheckpoint(), Runs: e.runs}
+	j := &follower.Job{JobStatus: e.position.status, Number: e.number, Checkpoint: e.finalCheckpoint(), Runs: e.runs}
 	if !e.position.resumes {
 		j.Data = e.position.digest
 	}
@@ -123,9 +123,9 @@ func (e *entry) runs() []string {
 	return all
 }
 
-func (h host) Numbered(number uint64) *continuous.Job { return h.entry(number).exported() }
-func (h host) Named(name string) *continuous.Job      { return h.l.find(name).exported() }
-func (h host) ChainedTo() string                      { return h.l.chainedTo() }
+func (h host) Numbered(number uint64) *follower.Job { return h.entry(number).exported() }
+func (h host) Named(name string) *follower.Job      { return h.l.find(name).exported() }
+func (h host) ChainedTo() string                    { return h.l.chainedTo() }
 
 func (h host) Needs(location string) bool { return h.l.needs(location) }
 
@@ -142,14 +142,14 @@ func (h host) Status(number uint64) (*proto.JobStatus, error) {
 	return s, nil
 }
 
-func (h host) Cancel(number uint64) *continuous.Write {
+func (h host) Cancel(number uint64) *follower.Write {
 	return h.l.cancel(h.entry(number), time.Now(), "").exported()
 }
 
-func (h host) Forget(names map[string]bool) *continuous.Write {
+func (h host) Forget(names map[string]bool) *follower.Write {
 	l := h.l
 	var old []*entry
-	w := &continuous.Write{Apply: func() {
+	w := &follower.Write{Apply: func() {
 		l.entries = slices.DeleteFunc(slices.Clone(l.entries), func(e *entry) bool { return slices.Contains(old, e) })
 	}}
 	for _, e := range l.entries {
@@ -164,7 +164,7 @@ func (h host) Forget(names map[string]bool) *continuous.Write {
 	return w
 }
 
-func (h host) Published(number uint64, at *proto.Publication) *continuous.Write {
+func (h host) Published(number uint64, at *proto.Publication) *follower.Write {
 	return h.l.setPosition(h.entry(number), time.Now(), func(p *position) { p.status.Publication = at }).exported()
 }
 

@@ -11,14 +11,14 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/internal/continuous"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 )
 
 // fresh starts a cluster with an empty store, whose worker finds data with the given digest. stop ends all of it.
-func (c *cluster) fresh(cfg Config, digest string) (ctl *client.Control, stop func()) {
+func (c *cluster) fresh(cfg Config, digest string) (ctl *control.Control, stop func()) {
 	first := len(c.stops)
 	c.memory = store.NewMemory()
 	cfg.Node, cfg.Store, cfg.Logger = "c0", c.memory.Open(), c.log
@@ -34,7 +34,7 @@ func (c *cluster) fresh(cfg Config, digest string) (ctl *client.Control, stop fu
 	}
 }
 
-func ask(t *testing.T, ctl *client.Control, r *proto.FollowRequest) *proto.Follower {
+func ask(t *testing.T, ctl *control.Control, r *proto.FollowRequest) *proto.Follower {
 	t.Helper()
 	told, err := ctl.Follow(t.Context(), r)
 	if err != nil {
@@ -97,10 +97,10 @@ func TestAFollowerOutlivesItsStore(t *testing.T) {
 func TestAPlaceThatCannotBeContinuedIsRefused(t *testing.T) {
 	for want, spoil := range map[string]func(dir string, f *folder, r *proto.FollowJob) error{
 		"no list of the files": func(dir string, _ *folder, _ *proto.FollowJob) error {
-			return os.Remove(filepath.Join(dir, continuous.ListName))
+			return os.Remove(filepath.Join(dir, follower.ListName))
 		},
 		"cannot be read": func(dir string, _ *folder, _ *proto.FollowJob) error {
-			return os.WriteFile(filepath.Join(dir, continuous.ListName), []byte(`{"format": 1, "li`), 0o600)
+			return os.WriteFile(filepath.Join(dir, follower.ListName), []byte(`{"format": 1, "li`), 0o600)
 		},
 		"is older than model 000003": func(_ string, f *folder, _ *proto.FollowJob) error { f.models["000003"] = "elsewhere"; return nil },
 		"checkpoint of model 000002 is gone": func(_ string, f *folder, _ *proto.FollowJob) error {
@@ -134,7 +134,7 @@ func TestAPlaceThatCannotBeContinuedIsRefused(t *testing.T) {
 func TestAPlaceWithoutAListIsContinuedFromItsNewestModel(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		dir, f := twoModels(t, c)
-		if err := os.Remove(filepath.Join(dir, continuous.ListName)); err != nil {
+		if err := os.Remove(filepath.Join(dir, follower.ListName)); err != nil {
 			t.Fatal(err)
 		}
 		f.place = dir
@@ -195,7 +195,7 @@ func TestTheChainOfAnEarlierVersionIsListed(t *testing.T) {
 		_, stop := c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Surroundings: &folder{}})
 		dir := ask(t, c.control("c0"), &proto.FollowRequest{}).GetModels()
 		eventually(t, "the list is written", func() bool {
-			_, err := os.Stat(filepath.Join(dir, continuous.ListName))
+			_, err := os.Stat(filepath.Join(dir, follower.ListName))
 			return err == nil
 		})
 		stop()

@@ -17,11 +17,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/internal/continuous"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -132,7 +132,7 @@ func follow(dir string) *proto.FollowRequest {
 }
 
 // awaitFollower asks until the condition holds.
-func awaitFollower(t *testing.T, ctl *client.Control, until func(*proto.Follower) bool) *proto.Follower {
+func awaitFollower(t *testing.T, ctl *control.Control, until func(*proto.Follower) bool) *proto.Follower {
 	t.Helper()
 	var f *proto.Follower
 	for range 3000 {
@@ -309,7 +309,7 @@ func TestAChainOfYearsBeginsAnew(t *testing.T) {
 func TestACoordinatorBeginsToFollowOnce(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		f := &folder{fails: 1, models: map[string]string{}} // the bucket answers later
-		begin := func(node string) (*client.Control, func()) {
+		begin := func(node string) (*control.Control, func()) {
 			r := follow(t.TempDir()).Begin
 			r.SkipPresent = true
 			_, stop := c.coordinatorOf(Config{Node: node, Store: c.memory.Open(), Logger: c.log, Surroundings: f, Follow: r})
@@ -327,7 +327,7 @@ func TestACoordinatorBeginsToFollowOnce(t *testing.T) {
 		}
 		stop()
 		ctl, _ = begin("c1")
-		time.Sleep(3 * continuous.TroublePause) // virtual
+		time.Sleep(3 * follower.TroublePause) // virtual
 		if _, err := ctl.Following(t.Context()); status.Code(err) != codes.NotFound {
 			t.Errorf("the next leader follows again: %v", err)
 		}

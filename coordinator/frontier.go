@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
-	"github.com/fathom-train/fathom/coordinator/internal/errand"
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -128,7 +128,7 @@ func (l *leader) tendFrontier(ctx context.Context) {
 }
 
 // share has the workers do some tasks of the search.
-func (l *leader) share(s *frontierSearch, team *errand.Team, all []frontier.Task) error {
+func (l *leader) share(s *frontierSearch, team *remote.Team, all []frontier.Task) error {
 	l.mu.Lock()
 	s.pass, s.ranges, s.rangesDone = all[0].Pass, len(all), 0
 	l.mu.Unlock()

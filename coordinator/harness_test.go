@@ -23,10 +23,10 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/fsm"
 )
 
@@ -124,13 +124,13 @@ func (c *cluster) coordinatorOf(cfg Config) (*Service, func()) {
 	return s, c.stopAtEnd(func() { cancel(); <-done })
 }
 
-func (c *cluster) control(nodes ...string) *client.Control {
+func (c *cluster) control(nodes ...string) *control.Control {
 	c.t.Helper()
 	var addrs []string
 	for _, n := range nodes {
 		addrs = append(addrs, address(n))
 	}
-	ctl, err := client.Dial(addrs, c.dial())
+	ctl, err := control.Dial(addrs, c.dial())
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -200,7 +200,7 @@ func (m *simModel) begin(run uint64, lanes int, from *proto.RestoreSource) {
 // simNode is a server or a worker.
 type simNode struct {
 	cluster *cluster
-	session *client.Session
+	session *control.Session
 	name    string
 	report  func(*proto.NodeReport)
 	stop    func()
@@ -236,7 +236,7 @@ func (c *cluster) node(role, name string, coordinators []string, report func(*pr
 		addrs = append(addrs, address(a))
 	}
 	n := &simNode{cluster: c, name: name, report: report, incarnation: incarnations.Add(1), changed: make(chan struct{}),
-		session: client.NewSession(addrs, c.log, c.dial())}
+		session: control.NewSession(addrs, c.log, c.dial())}
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -250,7 +250,7 @@ func (c *cluster) node(role, name string, coordinators []string, report func(*pr
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			n.cpu += 0.25
-			r := &proto.NodeReport{Node: name, Role: role, Build: client.Build(), Incarnation: n.incarnation, CpuSeconds: n.cpu, OrderRevision: n.order.GetRevision()}
+			r := &proto.NodeReport{Node: name, Role: role, Build: control.Build(), Incarnation: n.incarnation, CpuSeconds: n.cpu, OrderRevision: n.order.GetRevision()}
 			if role == rolePS {
 				r.Address = name + ":7000"
 			}
@@ -663,7 +663,7 @@ func spec(t *testing.T, name string, change func(*job.Job)) []byte {
 }
 
 // submit submits and fails the test on error.
-func submit(t *testing.T, ctl *client.Control, spec []byte) string {
+func submit(t *testing.T, ctl *control.Control, spec []byte) string {
 	t.Helper()
 	name, err := ctl.Submit(t.Context(), spec)
 	if err != nil {
@@ -673,7 +673,7 @@ func submit(t *testing.T, ctl *client.Control, spec []byte) string {
 }
 
 // await watches a job until the condition holds and returns that status.
-func await(t *testing.T, ctl *client.Control, name string, until func(*proto.JobStatus) bool) *proto.JobStatus {
+func await(t *testing.T, ctl *control.Control, name string, until func(*proto.JobStatus) bool) *proto.JobStatus {
 	t.Helper()
 	var got *proto.JobStatus
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute) // virtual

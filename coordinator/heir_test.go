@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // TestAJobGoesOnFromTheModelOfAnother: it trains all of its own epochs behind the steps of the model

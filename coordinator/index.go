@@ -11,9 +11,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/internal/firstpass"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps/newfile"
 )
@@ -51,7 +51,7 @@ func (p *firstPass) advance() {
 type indexStep struct {
 	message *proto.IndexMessage
 	blobs   []*firstpass.Blob
-	take    func(ctx context.Context, stream client.IndexStream) error
+	take    func(ctx context.Context, stream control.IndexStream) error
 }
 
 // resultsMemory is how many bytes of results a round holds. The others wait in a temporary file, which the garbage collector
@@ -123,11 +123,11 @@ func (x *indexing) Share(stream grpc.BidiStreamingServer[proto.IndexMessage, pro
 			}
 		}
 	}
-	return client.SendIndexStep(stream, &proto.IndexMessage{Step: proto.IndexStep_INDEX_STEP_INDEX}, stored)
+	return control.SendIndexStep(stream, &proto.IndexMessage{Step: proto.IndexStep_INDEX_STEP_INDEX}, stored)
 }
 
 // sendIndexStep is client.SendIndexStep for blobs that need not be in memory.
-func (l *leader) sendIndexStep(r *run, stream client.IndexStream, step *indexStep) error {
+func (l *leader) sendIndexStep(r *run, stream control.IndexStream, step *indexStep) error {
 	for _, b := range step.blobs {
 		step.message.Sizes = append(step.message.Sizes, b.Size())
 	}
@@ -151,7 +151,7 @@ func (l *leader) sendIndexStep(r *run, stream client.IndexStream, step *indexSte
 }
 
 // receiveResult takes in the answer to a piece. Many workers answer at once, so none of the results is held whole.
-func (l *leader) receiveResult(stream client.IndexStream, round *firstpass.Round, number int) error {
+func (l *leader) receiveResult(stream control.IndexStream, round *firstpass.Round, number int) error {
 	answer, err := stream.Recv()
 	if err != nil {
 		return err
@@ -160,7 +160,7 @@ func (l *leader) receiveResult(stream client.IndexStream, round *firstpass.Round
 		return status.Errorf(codes.InvalidArgument, "the answer to a piece of the first pass has %d results", n)
 	}
 	result := round.Results.New()
-	if err := client.ReceiveIndexBlob(stream, answer.GetSizes()[0], result.Add); err != nil {
+	if err := control.ReceiveIndexBlob(stream, answer.GetSizes()[0], result.Add); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -206,7 +206,7 @@ func (l *leader) nextIndexStep(r *run, pass *firstPass, join *proto.IndexMessage
 		}
 	}
 	if number, work, ok := round.Next(worker, workers, now); ok {
-		take := func(_ context.Context, stream client.IndexStream) error {
+		take := func(_ context.Context, stream control.IndexStream) error {
 			return l.receiveResult(stream, round, number)
 		}
 		return &indexStep{&proto.IndexMessage{Step: proto.IndexStep_INDEX_STEP_PIECE}, []*firstpass.Blob{firstpass.Held(work)}, take}, nil
@@ -216,8 +216,8 @@ func (l *leader) nextIndexStep(r *run, pass *firstPass, join *proto.IndexMessage
 		return nil, nil
 	}
 	merge := &proto.IndexMessage{Step: proto.IndexStep_INDEX_STEP_MERGE, Workers: uint32(max(len(workers), r.job.Spec.Cluster.Workers))}
-	return &indexStep{merge, append([]*firstpass.Blob{firstpass.Held(round.State)}, results...), func(ctx context.Context, stream client.IndexStream) error {
-		answer, blobs, err := client.ReceiveIndexStep(stream)
+	return &indexStep{merge, append([]*firstpass.Blob{firstpass.Held(round.State)}, results...), func(ctx context.Context, stream control.IndexStream) error {
+		answer, blobs, err := control.ReceiveIndexStep(stream)
 		if err != nil {
 			return err
 		}

@@ -9,10 +9,10 @@ import (
 
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/internal/continuous"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
@@ -53,7 +53,7 @@ func (l *leader) insist(ctx context.Context, failure string, try func() error) {
 			l.log.Error(failure, "error", err)
 		}
 		select {
-		case <-time.After(continuous.TroublePause):
+		case <-time.After(follower.TroublePause):
 		case <-l.done:
 			return
 		}

@@ -13,10 +13,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/internal/continuous"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // eventually waits for a condition, in virtual time.
@@ -30,7 +30,7 @@ func eventually(t *testing.T, what string, holds func() bool) {
 }
 
 // awaitInitial waits until the job that a coordinator was started with is in a state.
-func awaitInitial(t *testing.T, ctl *client.Control, until func(*proto.JobStatus) bool) (s *proto.JobStatus) {
+func awaitInitial(t *testing.T, ctl *control.Control, until func(*proto.JobStatus) bool) (s *proto.JobStatus) {
 	t.Helper()
 	eventually(t, "the job is as wanted", func() bool {
 		s, _ = ctl.Status(t.Context(), "")
@@ -149,11 +149,11 @@ func TestAPlaceThatCannotTakeTheModelIsRefusedBeforeTheTraining(t *testing.T) {
 			_, err := ctl.Status(t.Context(), "first")
 			return status.Code(err) == codes.InvalidArgument && strings.Contains(err.Error(), "which follows files")
 		})
-		if err := os.Remove(filepath.Join(dir, continuous.ListName)); err != nil {
+		if err := os.Remove(filepath.Join(dir, follower.ListName)); err != nil {
 			t.Fatal(err)
 		}
 		awaitInitial(t, ctl, published)
-		if err := continuous.CheckModels(t.Context(), f.models["first"]); err == nil || !strings.Contains(err.Error(), "is itself a model") {
+		if err := follower.CheckModels(t.Context(), f.models["first"]); err == nil || !strings.Contains(err.Error(), "is itself a model") {
 			t.Errorf("the folder of one model: %v", err)
 		}
 	})

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 

@@ -12,11 +12,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/internal/continuous"
-	"github.com/fathom-train/fathom/coordinator/internal/errand"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/follower"
+	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 const (
@@ -69,9 +69,9 @@ type leader struct {
 	failed         chan error    // capacity 1: a write failed
 
 	// These have locks of their own.
-	follower    *continuous.Manager
-	publication continuous.Publication
-	errands     errand.Errands
+	follower    *follower.Manager
+	publication follower.Publication
+	errands     remote.Errands
 
 	// writing serialises commits; it is taken before mu.
 	writing sync.Mutex
@@ -282,7 +282,7 @@ type storeError struct{ err error }
 
 func (e *storeError) Error() string        { return "write job state: " + e.err.Error() }
 func (e *storeError) Unwrap() error        { return e.err }
-func (e *storeError) Is(target error) bool { return target == continuous.ErrDeposed }
+func (e *storeError) Is(target error) bool { return target == follower.ErrDeposed }
 
 func isStoreError(err error) bool {
 	var s *storeError

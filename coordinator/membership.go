@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
 )
 
@@ -53,7 +53,7 @@ func (m *membership) Join(stream grpc.BidiStreamingServer[proto.NodeReport, prot
 			}
 		}
 	})
-	echo := time.Tick(client.EchoInterval)
+	echo := time.Tick(control.EchoInterval)
 	for {
 		select {
 		case <-k.changed:

@@ -12,14 +12,14 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // awaitNodes waits until the coordinator lists that many living members,
 // itself included.
-func awaitNodes(t *testing.T, ctl *client.Control, alive int) {
+func awaitNodes(t *testing.T, ctl *control.Control, alive int) {
 	t.Helper()
 	for range 600 {
 		nodes, err := ctl.Nodes(t.Context())
@@ -79,7 +79,7 @@ func TestOrdersAreRepeatedWhileNothingChanges(t *testing.T) {
 		}
 		begin := time.Now()
 		again, err := stream.Recv()
-		if err != nil || again.GetRevision() != first.GetRevision() || time.Since(begin) > client.EchoInterval {
+		if err != nil || again.GetRevision() != first.GetRevision() || time.Since(begin) > control.EchoInterval {
 			t.Fatalf("second order %v, %v after %s", again, err, time.Since(begin))
 		}
 	})

@@ -3,7 +3,7 @@ package coordinator
 import (
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/internal/continuous"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -31,7 +31,7 @@ type metrics struct {
 	scores           *prometheus.GaugeVec
 	filesWaiting     *prometheus.GaugeVec
 	filesHeldBack    *prometheus.GaugeVec
-	// days has the gauges of the follower's history, by their names in continuous.DayGauges.
+	// days has the gauges of the follower's history, by their names in follower.DayGauges.
 	days map[string]*prometheus.GaugeVec
 
 	checkpoints       *prometheus.CounterVec
@@ -71,7 +71,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			Help: "Time from the order to the manifest.", Buckets: prometheus.ExponentialBuckets(0.1, 2, 15)}),
 	}
 	m.days = map[string]*prometheus.GaugeVec{}
-	for name, help := range continuous.DayGauges {
+	for name, help := range follower.DayGauges {
 		m.days[name] = promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_follow_" + name, Help: help}, nil)
 	}
 	for _, outcome := range []string{"done", "failed"} { // a rate begins with a 0

@@ -7,9 +7,9 @@ import (
 
 	pb "google.golang.org/protobuf/proto"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // eligible lists the living workers that have opened the job's data and found
@@ -149,7 +149,7 @@ func (l *leader) lastEnded() *proto.EndedJob {
 		return nil
 	}
 	s := last.position.status
-	return &proto.EndedJob{Job: last.name, Phase: last.phase(), Error: s.GetError(), Retryable: client.Retryable(s)}
+	return &proto.EndedJob{Job: last.name, Phase: last.phase(), Error: s.GetError(), Retryable: control.Retryable(s)}
 }
 
 func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto.WorkerOrder {

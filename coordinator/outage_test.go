@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestAnOutageEndsAtItsDeadlineAndTheJobContinues(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	pb "google.golang.org/protobuf/proto"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/internal/continuous"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -41,7 +41,7 @@ import (
 //	followed              files have been followed, so that no coordinator begins by itself
 //	followed-file         the digest of the job file that --follow has last applied
 //	submitted-file/<job>  the digest of the job file that --submit has submitted
-//	follow/job            the job whose files are followed; see package continuous
+//	follow/job            the job whose files are followed; see package follower
 //	follow/links/<number> what became of some of them, about 250 bytes a file. Versions that
 //	                      follow no files pass over both: they end the job under way and take no
 //	                      new file, and a newer one goes on. A copy lies beside the models
@@ -69,7 +69,7 @@ type submission struct {
 	Expires bool `json:"expires,omitempty"`
 	// Trial marks a trial of a tuning, which does not count toward Config.KeepJobs.
 	Trial bool `json:"trial,omitempty"`
-	// Publish is the store that the model goes to, and Written the job's continuous.Written.
+	// Publish is the store that the model goes to, and Written the job's follower.Written.
 	Publish string `json:"publish,omitempty"`
 	Written string `json:"written,omitempty"`
 	// Open are the sizes that follow from the cluster: see cluster_size.go.
@@ -233,7 +233,7 @@ type entry struct {
 	submitted submission
 	// asked caches spec.cluster. publication is set while the model is on its way to submitted.Publish.
 	asked       job.Cluster
-	publication *continuous.Publication
+	publication *follower.Publication
 }
 
 // id names this run of the job towards servers and workers: a name may be used
@@ -242,7 +242,7 @@ type entry struct {
 func (e *entry) id() string { return fmt.Sprintf("%s-%016x", e.name, e.run+e.position.restarts) }
 
 func (e *entry) phase() proto.Phase { return e.position.status.GetPhase() }
-func (e *entry) ended() bool        { return client.Ended(e.phase()) }
+func (e *entry) ended() bool        { return control.Ended(e.phase()) }
 
 // bytes is about what the job takes in the store.
 func (e *entry) bytes() int {

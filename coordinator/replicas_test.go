@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // holding returns how many replicas each server holds.
-func holding(t *testing.T, ctl *client.Control) map[string]uint32 {
+func holding(t *testing.T, ctl *control.Control) map[string]uint32 {
 	t.Helper()
 	nodes, err := ctl.Nodes(t.Context())
 	if err != nil {
@@ -51,7 +51,7 @@ func (n *simNode) rolesTold() (told []string) {
 }
 
 // settledAs waits until every shard has its replicas, all of them voters.
-func settledAs(t *testing.T, ctl *client.Control, name string, want map[string]uint32) {
+func settledAs(t *testing.T, ctl *control.Control, name string, want map[string]uint32) {
 	t.Helper()
 	await(t, ctl, name, func(s *proto.JobStatus) bool {
 		held := holding(t, ctl)

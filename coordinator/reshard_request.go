@@ -9,12 +9,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // Reshard stores that a job is to have another number of shards.
-func (c *control) Reshard(ctx context.Context, r *proto.ReshardRequest) (*proto.JobStatus, error) {
+func (c *controlService) Reshard(ctx context.Context, r *proto.ReshardRequest) (*proto.JobStatus, error) {
 	l, err := c.service.leading(ctx)
 	if err != nil {
 		return nil, err

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 	"github.com/fathom-train/fathom/coordinator/task"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // splits a job may have.
@@ -173,7 +173,7 @@ func (r *run) beginPhase() {
 	switch r.position.stage() {
 	case stageSurveying:
 		n := r.job.Spec.Cluster.Shards
-		r.evaluation = r.newEvaluation(splitSurvey, 0, n, &rowCounts{shards: make([]*search.Survey, n)})
+		r.evaluation = r.newEvaluation(splitSurvey, 0, n, &rowCounts{shards: make([]*strategy.Survey, n)})
 	case stageFittingBlend:
 		r.evaluation = r.newEvaluation(job.SplitBlend, 0, 1, &fittedBlend{})
 	case stageScoringServed:

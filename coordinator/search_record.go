@@ -7,17 +7,17 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // searchRecord is the stored state of a search: its space and its trials, from
 // which the same search goes on. It is written once per generation, twice when
 // that is screened.
 type searchRecord struct {
-	Survey *search.Survey `json:"survey"`
-	Trials []search.Trial `json:"trials"`
+	Survey *strategy.Survey `json:"survey"`
+	Trials []strategy.Trial `json:"trials"`
 	// Passes and CPUSeconds are for the report.
 	Passes     int64              `json:"passes"`
 	CPUSeconds map[string]float64 `json:"cpu_seconds"`
@@ -71,7 +71,7 @@ func (s *widthSearch) resume(full *job.Job) error {
 	if err != nil {
 		return err
 	}
-	s.trials, err = search.Resume(full.SearchConfig(), space, record.Trials)
+	s.trials, err = strategy.Resume(full.SearchConfig(), space, record.Trials)
 	return err
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/internal/monitor"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
+	"github.com/fathom-train/fathom/coordinator/monitor"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -111,8 +111,8 @@ func (s *widthSearch) next(now time.Time) *write {
 }
 
 // scoreOf returns the score of a candidate. A search that an earlier version began by the AUC goes on by it.
-func (s *widthSearch) scoreOf(r eval.Result) search.Score {
-	score, by, before := search.Score{AUC: r.AUC, LogLoss: r.LogLoss}, s.run.job.Spec.Train.Monitor, s.run.record.Trials
+func (s *widthSearch) scoreOf(r eval.Result) strategy.Score {
+	score, by, before := strategy.Score{AUC: r.AUC, LogLoss: r.LogLoss}, s.run.job.Spec.Train.Monitor, s.run.record.Trials
 	if !slices.ContainsFunc(r.Parts, func(p eval.Result) bool { return p.Type != model.Binary }) || len(before) > 0 && before[0].Score.Metric == "" {
 		return score
 	}
@@ -128,7 +128,7 @@ func (s *widthSearch) scoreOf(r eval.Result) search.Score {
 
 // candidateScores are the scores of the candidates that are scored together.
 type candidateScores struct {
-	request []byte            // what workers are given, JSON of search.ScoreRequest
+	request []byte            // what workers are given, JSON of strategy.ScoreRequest
 	scores  []*eval.Collector // by candidate
 	have    []uint64          // by block, a bit for each candidate whose scores have come
 	results []eval.Result
@@ -166,13 +166,13 @@ func (s *candidateScores) merge(head *model.Head) error {
 
 // rowCounts are what the shards have of a supernet's rows.
 type rowCounts struct {
-	shards []*search.Survey
-	all    *search.Survey
+	shards []*strategy.Survey
+	all    *strategy.Survey
 	err    error // they do not fit together
 }
 
 func (c *rowCounts) parse(b *proto.EvaluationBlock) (func() bool, error) {
-	s := new(search.Survey)
+	s := new(strategy.Survey)
 	if err := json.Unmarshal(b.GetSurvey(), s); err != nil {
 		return nil, fmt.Errorf("survey of shard %d: %w", b.GetBlock(), err)
 	}
@@ -180,6 +180,6 @@ func (c *rowCounts) parse(b *proto.EvaluationBlock) (func() bool, error) {
 }
 
 func (c *rowCounts) merge(*model.Head) error {
-	c.all, c.err = search.Merge(c.shards)
+	c.all, c.err = strategy.Merge(c.shards)
 	return nil
 }

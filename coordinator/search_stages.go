@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/table"
 )
@@ -28,9 +28,9 @@ type widthSearch struct {
 	// settings are those of the job.
 	settings *job.Search
 	// trials are nil until the rows of the supernet are counted.
-	trials *search.Search
+	trials *strategy.Search
 	// scored are the scores of the generation so far, passes the blocks they took.
-	scored []search.Score
+	scored []strategy.Score
 	passes int64
 	told   toldAs
 }
@@ -146,10 +146,10 @@ func carryThresholds(c *fsm.Carry, p *job.Pruning, shared []float32) {
 }
 
 // searchSpace is what the search of a job can choose from, as its surveyed supernet is.
-func searchSpace(full *job.Job, survey *search.Survey) (search.Space, error) {
+func searchSpace(full *job.Job, survey *strategy.Survey) (strategy.Space, error) {
 	tables, err := full.Tables()
 	if err != nil {
-		return search.Space{}, err
+		return strategy.Space{}, err
 	}
 	var names []string
 	for _, t := range tables {
@@ -160,7 +160,7 @@ func searchSpace(full *job.Job, survey *search.Survey) (search.Space, error) {
 		shared = p.Shared(full.Spec.Model.EmbeddingDim) * len(tables)
 	}
 	if n := len(survey.Thresholds); n != shared {
-		return search.Space{}, fmt.Errorf("the survey has %d thresholds, the job %d", n, shared)
+		return strategy.Space{}, fmt.Errorf("the survey has %d thresholds, the job %d", n, shared)
 	}
 	space, err := survey.Space(names, full.Choices(), full.Spec.Search.Rows)
 	if err != nil {
@@ -197,7 +197,7 @@ func (s *widthSearch) surveyed(now time.Time) *write {
 	}
 	space, err := searchSpace(r.job, counts.all)
 	if err == nil {
-		_, err = search.New(r.job.SearchConfig(), space)
+		_, err = strategy.New(r.job.SearchConfig(), space)
 	}
 	if err != nil {
 		r.fail(true, "spec.search: %v", err)

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -31,7 +31,7 @@ func (s *widthSearch) report() []byte {
 		report.Passes, report.CPUSeconds = r.record.Passes, r.record.CPUSeconds
 		if !report.Finished {
 			all := s.trials.After(s.scored)
-			report.Trials, report.Front = all[max(0, len(all)-trialsTold):], search.Front(all)
+			report.Trials, report.Front = all[max(0, len(all)-trialsTold):], strategy.Front(all)
 		}
 		if c := r.pinned(func(step uint64) bool { return r.position.searchModel == modelSupernet || step < r.position.start }); c != nil {
 			report.Checkpoint = c.GetLocation()

@@ -9,9 +9,9 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // surveyShard is what a simulated worker finds in every shard: tables of different
@@ -25,11 +25,11 @@ func surveyShard(o *proto.WorkerOrder) []byte {
 	if err != nil {
 		panic(err)
 	}
-	s := search.Survey{}
+	s := strategy.Survey{}
 	for i := range tables {
 		n := int64(i + 1)
-		classes := map[uint16]int64{search.Class(1): 4 * n, search.Class(2): 5 * n, search.Class(4): n}
-		s.Tables = append(s.Tables, search.TableSurvey{Rows: 10 * n, Kept: 10 * n, Classes: classes})
+		classes := map[uint16]int64{strategy.Class(1): 4 * n, strategy.Class(2): 5 * n, strategy.Class(4): n}
+		s.Tables = append(s.Tables, strategy.TableSurvey{Rows: 10 * n, Kept: 10 * n, Classes: classes})
 	}
 	text, err := json.Marshal(s)
 	if err != nil {
@@ -41,7 +41,7 @@ func surveyShard(o *proto.WorkerOrder) []byte {
 // scoreCandidates scores as a supernet would in which the first field needs its
 // whole width and the others none.
 func scoreCandidates(o *proto.WorkerOrder, size int) [][]byte {
-	var order search.ScoreRequest
+	var order strategy.ScoreRequest
 	if err := json.Unmarshal(o.GetCandidates(), &order); err != nil {
 		panic(err)
 	}
@@ -67,12 +67,12 @@ func searchSpec(t *testing.T) []byte {
 	return spec(t, "search", func(j *job.Job) {
 		j.Spec.Data.Synthetic.Categorical, j.Spec.Data.Synthetic.Numeric = 3, 0
 		j.Spec.Model = model.Spec{Name: "deepfm", EmbeddingDim: 4, Hidden: []int{4}}
-		j.Spec.Search = &job.Search{Strategy: search.Guided, Generations: 3, Population: 6, Epochs: 1, SeedSensitivity: true, Tolerance: 0.01, Rows: []float64{0.2, 0.7, 1}, Budget: search.Budget{Fraction: 0.7}}
+		j.Spec.Search = &job.Search{Strategy: strategy.Guided, Generations: 3, Population: 6, Epochs: 1, SeedSensitivity: true, Tolerance: 0.01, Rows: []float64{0.2, 0.7, 1}, Budget: strategy.Budget{Fraction: 0.7}}
 	})
 }
 
 // runSearch runs the job to its end.
-func runSearch(t *testing.T, c *cluster, fault *writeFault) (report search.Report, hash string) {
+func runSearch(t *testing.T, c *cluster, fault *writeFault) (report strategy.Report, hash string) {
 	t.Helper()
 	stops := map[string]func(){}
 	var killed sync.WaitGroup
@@ -118,12 +118,12 @@ func TestSurveysMustFitTheJob(t *testing.T) {
 	}
 	j.Spec.Data.Fields = []job.Field{{Name: "c1"}, {Name: "c2"}, {Name: "c3", Share: "c1"}}
 	j.Spec.Search.Rows, j.Spec.Search.Pruning = nil, &job.Pruning{Kind: job.Soft, Per: job.PerDimension}
-	of := search.TableSurvey{Rows: 1, Kept: 1}
+	of := strategy.TableSurvey{Rows: 1, Kept: 1}
 	for _, c := range []struct {
 		tables, thresholds int
 		good               bool
 	}{{2, 8, true}, {2, 2, false}, {2, 0, false}, {3, 8, false}} {
-		s := &search.Survey{Thresholds: make([]float32, c.thresholds)}
+		s := &strategy.Survey{Thresholds: make([]float32, c.thresholds)}
 		for range c.tables {
 			s.Tables = append(s.Tables, of)
 		}
@@ -148,7 +148,7 @@ func TestAnEmptyWinnerEndsTheJob(t *testing.T) {
 			return spec(t, "search", func(j *job.Job) {
 				j.Spec.Data.Synthetic.Categorical, j.Spec.Data.Synthetic.Numeric = 3, 0
 				j.Spec.Model = model.Spec{Name: "dcnv2", EmbeddingDim: 4, Hidden: []int{4}}
-				j.Spec.Search = &job.Search{Strategy: search.Uniform, Epochs: 1, Widths: widths, Budget: search.Budget{Fraction: 0.3}}
+				j.Spec.Search = &job.Search{Strategy: strategy.Uniform, Epochs: 1, Widths: widths, Budget: strategy.Budget{Fraction: 0.3}}
 			})
 		}
 		s := await(t, ctl, submit(t, ctl, job(0, 4)), inPhase(proto.Phase_PHASE_FAILED))
@@ -170,7 +170,7 @@ func TestCheckpointsOfTheWinnerHaveItsJob(t *testing.T) {
 		s := await(t, ctl, submit(t, ctl, spec(t, "search", into(dir, func(j *job.Job) {
 			j.Spec.Data.Synthetic.Categorical, j.Spec.Data.Synthetic.Numeric = 3, 0
 			j.Spec.Model = model.Spec{Name: "deepfm", EmbeddingDim: 4, Hidden: []int{4}}
-			j.Spec.Search = &job.Search{Strategy: search.Uniform, Epochs: 1, Budget: search.Budget{Fraction: 0.5}}
+			j.Spec.Search = &job.Search{Strategy: strategy.Uniform, Epochs: 1, Budget: strategy.Budget{Fraction: 0.5}}
 			j.Spec.Checkpoint.EverySteps, j.Spec.Checkpoint.Keep = 5, 100
 		}))), inPhase(proto.Phase_PHASE_DONE))
 		of := map[bool]int{}
@@ -191,11 +191,11 @@ func TestCheckpointsOfTheWinnerHaveItsJob(t *testing.T) {
 // the same trials when a coordinator dies at any of its writes, done or not.
 // Fault K11: the coordinator dies during a search.
 func TestSearchSurvivesACoordinatorsDeathAtEveryWrite(t *testing.T) {
-	var want search.Report
+	var want strategy.Report
 	var wantHash string
 	inBubble(t, func(t *testing.T, c *cluster) {
 		want, wantHash = runSearch(t, c, &writeFault{})
-		if got := want.Best.Candidate; got != search.NewCandidate([]int{4, 1, 1, 1, 1, 1}) {
+		if got := want.Best.Candidate; got != strategy.NewCandidate([]int{4, 1, 1, 1, 1, 1}) {
 			t.Errorf("winner %v, want 4 1 1 with the fewest rows", got)
 		}
 	})
@@ -204,7 +204,7 @@ func TestSearchSurvivesACoordinatorsDeathAtEveryWrite(t *testing.T) {
 			fault := &writeFault{left: n, done: done}
 			inBubble(t, func(t *testing.T, c *cluster) {
 				got, hash := runSearch(t, c, fault)
-				if !slices.EqualFunc(got.Trials, want.Trials, func(a, b search.Trial) bool {
+				if !slices.EqualFunc(got.Trials, want.Trials, func(a, b strategy.Trial) bool {
 					return a.Candidate == b.Candidate && a.Score == b.Score && a.Partial == b.Partial
 				}) || hash != wantHash {
 					t.Errorf("model %s after %d trials, want %s after %d; write %d, done %t", hash, len(got.Trials), wantHash, len(want.Trials), n, done)

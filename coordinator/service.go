@@ -42,12 +42,12 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/internal/continuous"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 const (
@@ -95,7 +95,7 @@ type Service struct {
 	publisher      Publisher                  // see Config
 	// publishedJob is the name of the initial job if its model goes to the store at models.
 	publishedJob, models string
-	written              string // see continuous.Written
+	written              string // see follower.Written
 	listener             net.Listener
 	server               *grpc.Server
 	// receivers are the goroutines that read Join streams.
@@ -130,7 +130,7 @@ func New(cfg Config) (*Service, error) {
 		if err != nil {
 			return nil, fmt.Errorf("configure coordinator: %w", err)
 		}
-		s.publishedJob, s.models, s.written = j.Metadata.Name, cfg.Publish, continuous.Written(j)
+		s.publishedJob, s.models, s.written = j.Metadata.Name, cfg.Publish, follower.Written(j)
 	}
 	var err error
 	if s.listener == nil {
@@ -156,12 +156,12 @@ func New(cfg Config) (*Service, error) {
 		grpc.MaxConcurrentStreams(streamsMax),
 		grpc.MaxHeaderListSize(identity.HeaderBytesMax),
 		grpc.ConnectionTimeout(identity.HandshakeTimeout),
-		grpc.MaxRecvMsgSize(requestBytesMax), grpc.MaxSendMsgSize(client.MessageBytesMax),
+		grpc.MaxRecvMsgSize(requestBytesMax), grpc.MaxSendMsgSize(control.MessageBytesMax),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 10 * time.Second, Timeout: 3 * time.Second,
 			MaxConnectionIdle: identity.ConnectionIdle, MaxConnectionAge: identity.ConnectionAge, MaxConnectionAgeGrace: time.Minute}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
 	)...)
-	c := &control{service: s}
+	c := &controlService{service: s}
 	proto.RegisterControlServer(s.server, c)
 	proto.RegisterFollowersServer(s.server, c)
 	proto.RegisterShardsServer(s.server, c)
@@ -280,7 +280,7 @@ func (s *Service) leading(ctx context.Context) (*leader, error) {
 // refuse answers in place of the leader and names it in the trailer.
 func (s *Service) refuse(ctx context.Context) error {
 	addr := s.leaderAddress(ctx)
-	if err := grpc.SetTrailer(ctx, metadata.Pairs(client.LeaderTrailer, addr)); err != nil {
+	if err := grpc.SetTrailer(ctx, metadata.Pairs(control.LeaderTrailer, addr)); err != nil {
 		return status.Errorf(codes.Internal, "set trailer: %v", err)
 	}
 	s.mu.Lock()

@@ -17,9 +17,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/compute/optim"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // servers starts three parameter servers.
@@ -434,7 +434,7 @@ func TestRepeatedSubmissionMakesOneJob(t *testing.T) {
 				await(t, ctl, "once", inPhase(phase))
 				return status.Error(codes.Unavailable, "connection lost")
 			}
-			unlucky, err := client.Dial([]string{address("c0"), address("c1")}, c.dial(), grpc.WithUnaryInterceptor(loseFirstAnswer))
+			unlucky, err := control.Dial([]string{address("c0"), address("c1")}, c.dial(), grpc.WithUnaryInterceptor(loseFirstAnswer))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // rewrite changes a stored record as another version of the program would have it, while

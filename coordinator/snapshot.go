@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // A job reads one snapshot of its files. Its first order asks the workers only to list them. The first list that arrives is

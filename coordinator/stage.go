@@ -3,8 +3,8 @@ package coordinator
 import (
 	"fmt"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // stage is what a job does now. It is not stored: position.stage derives it from the members that are, and stage.enter sets

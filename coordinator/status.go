@@ -11,9 +11,9 @@ import (
 
 	pb "google.golang.org/protobuf/proto"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // status is what is told of a job now. The caller holds mu.
@@ -328,7 +328,7 @@ func (l *leader) holds(node string, now time.Time) (replicas, leaders uint32) {
 
 // nodeStatuses lists the members, the leader itself included.
 func (l *leader) nodeStatuses(now time.Time) []*proto.NodeStatus {
-	all := []*proto.NodeStatus{{Node: l.self.Node, Role: roleCoordinator, Address: l.self.Address, MetricsAddress: l.metricsAddress, Alive: true, CpuSeconds: client.CPUSeconds()}}
+	all := []*proto.NodeStatus{{Node: l.self.Node, Role: roleCoordinator, Address: l.self.Address, MetricsAddress: l.metricsAddress, Alive: true, CpuSeconds: control.CPUSeconds()}}
 	for _, n := range l.nodes {
 		s := &proto.NodeStatus{Node: n.name, Role: n.role, Address: n.address,
 			Pool: n.report.GetPool(), MetricsAddress: n.report.GetMetricsAddress(), Alive: n.alive(now), CpuSeconds: n.report.GetCpuSeconds(),

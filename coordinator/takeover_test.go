@@ -3,8 +3,8 @@ package coordinator
 import (
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // cpu is the processor time of a status by role.

@@ -19,11 +19,11 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/internal/tracetest"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // TestTraces plays the scripts in testdata/traces against a leader with one server and one worker, which do only what a script
@@ -311,13 +311,13 @@ func (c *tracedCluster) react() {
 
 // report sends the state of both nodes, which are named after their roles.
 func (c *tracedCluster) report() {
-	server := &proto.NodeReport{Node: rolePS, Role: rolePS, Address: "ps:7000", Build: client.Build()}
+	server := &proto.NodeReport{Node: rolePS, Role: rolePS, Address: "ps:7000", Build: control.Build()}
 	if c.group != nil {
 		c.group.Hash = simHash(0, c.group.GetVersion())
 		server.Groups = append(server.Groups, pb.CloneOf(c.group))
 	}
 	id := c.workerOrder().GetJob()
-	worker := &proto.NodeReport{Node: roleWorker, Role: roleWorker, Build: cmp.Or(c.build, client.Build()), Worker: &proto.WorkerReport{Job: id, Data: c.data[id]}}
+	worker := &proto.NodeReport{Node: roleWorker, Role: roleWorker, Build: cmp.Or(c.build, control.Build()), Worker: &proto.WorkerReport{Job: id, Data: c.data[id]}}
 	if c.worker.Job != id {
 		c.worker = proto.WorkerReport{Job: id}
 	}

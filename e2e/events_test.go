@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/scoring"
 )
 
@@ -103,7 +103,7 @@ func TestAnItemWithOneEventGetsNoRow(t *testing.T) {
 	rows := func(more ...string) int64 {
 		r := start(t, nil, slices.Concat(args, more)...)
 		r.Result(limit)
-		manifest, err := export.ReadManifest(r.Workdir + "/artifact")
+		manifest, err := artifact.ReadManifest(r.Workdir + "/artifact")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 // adLog has the records from first to last of a log with 1,000 records a day. An ad runs for three days, and only ads matter.
@@ -98,7 +98,7 @@ func TestTheExportedModelKnowsTheNewestRecords(t *testing.T) {
 	if _, said := cli(t, 64, "evaluate", "--model", copied, "--split", "valid"); !strings.Contains(said, "would be too good") {
 		t.Errorf("of an artifact alone, evaluate says: %s", said)
 	}
-	manifest, err := export.ReadManifest(filepath.Join(first.Workdir, "artifact"))
+	manifest, err := artifact.ReadManifest(filepath.Join(first.Workdir, "artifact"))
 	if err != nil || len(manifest.Scores) != 1 || len(manifest.MeasuredScores) != 2 || manifest.MeasuredScores[1].AUC != float64(before) {
 		t.Errorf("the artifact has the manifest %+v: %v", manifest, err)
 	}

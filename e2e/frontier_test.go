@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 // tastes writes records whose label depends on two factors of the user and the item. The other columns mean nothing.

@@ -12,9 +12,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/replica"
 	"github.com/fathom-train/fathom/ps/tracing"
 	"github.com/fathom-train/fathom/shard"
@@ -34,8 +35,11 @@ type Config struct {
 	DataRoot string
 	// Errands exports models and runs the publishing gate for the coordinator; nil: the server does neither.
 	Errands func(context.Context, *proto.Errand) error
-	// ReadVectors reads the pretrained vectors of a field; nil: dataset.ReadVectors.
+	// ReadVectors reads the pretrained vectors of a field. Without it, a job that has such vectors fails.
 	ReadVectors func(ctx context.Context, d job.Data, field string, log *slog.Logger, each func(keys []shard.Key, vectors []float32) error) (job.FoundVectors, error)
+	// ReadShape reads the smaller model that a budget's search has cut out of the checkpoint with the given state hash.
+	// It returns nil if that file is missing or damaged. Without ReadShape, a warm start from such a model fails.
+	ReadShape func(ctx context.Context, b checkpoint.Bucket, hash, cuts string) (*Shape, error)
 	// Coordinators are the coordinators' addresses.
 	Coordinators []string
 

@@ -3,7 +3,7 @@
 // pushes on those that lead, and reports to the coordinator.
 //
 // What to host is told by the coordinator and nothing else (package
-// coordinator/client): orders are level-triggered, so a restarted server knows
+// proto/control): orders are level-triggered, so a restarted server knows
 // nothing until its session stands, and then opens again what it is told to.
 // Data is only ever deleted because a standing session's order has left the
 // group out for a while.

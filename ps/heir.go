@@ -8,15 +8,13 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/frontier"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
-	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // inherit builds the state in which a shard begins that goes on from another job's model, from
@@ -58,7 +56,7 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 	if len(earlier) == 0 {
 		earlier = m.Spec
 	}
-	if err := reshape(ctx, h, frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: m.StateHash}, earlier, from.GetRearrangeFor()); err != nil {
+	if err := s.reshape(ctx, h, b, m.StateHash, earlier, from.GetRearrangeFor()); err != nil {
 		return err
 	}
 	wanted := map[uint32]bool{}
@@ -156,8 +154,19 @@ func inheritAges(ctx context.Context, location string, marks []uint64, keys shar
 	return nil
 }
 
+// Shape is a smaller model that a budget's search has cut out of a checkpoint. It shares the checkpoint's tables.
+type Shape struct {
+	// Spec is the smaller model's job, and Dense has its tensors.
+	Spec  []byte
+	Dense [][]float32
+	// Sources has, for each of its tables, the id of the checkpoint's table that supplies the rows.
+	Sources []int
+	// Maps has, for each of its tables, the matrix that projects these rows, or nothing if they stay as they are.
+	Maps [][]float32
+}
+
 // reshape is rearrange for a checkpoint, which is first cut to a shape of its search if the job names one.
-func reshape(ctx context.Context, h *fsm.Heir, searched frontier.Store, earlier, spec []byte) error {
+func (s *Server) reshape(ctx context.Context, h *fsm.Heir, b checkpoint.Bucket, hash string, earlier, spec []byte) error {
 	if len(spec) == 0 {
 		return nil
 	}
@@ -168,7 +177,10 @@ func reshape(ctx context.Context, h *fsm.Heir, searched frontier.Store, earlier,
 	if j.Spec.From == nil || j.Spec.From.Cuts == "" {
 		return rearrange(h, earlier, spec)
 	}
-	shape, err := searched.Shape(ctx, j.Spec.From.Cuts)
+	if s.cfg.ReadShape == nil {
+		return errors.New("the job continues a model that a search has cut, and this server has no Config.ReadShape")
+	}
+	shape, err := s.cfg.ReadShape(ctx, b, hash, j.Spec.From.Cuts)
 	if shape == nil {
 		return cmp.Or(err, fmt.Errorf("the shape that the job continues in: %w", checkpoint.ErrDamaged))
 	}
@@ -243,7 +255,7 @@ func inheritFiles(ctx context.Context, b checkpoint.Bucket, files []checkpoint.F
 
 // inheritArtifact does so from an exported model, which has no state of optimizers.
 func inheritArtifact(ctx context.Context, from *proto.RestoreSource, h *fsm.Heir) (err error) {
-	a, err := export.OpenAt(ctx, from.GetLocation())
+	a, err := artifact.OpenAt(ctx, from.GetLocation())
 	if err != nil {
 		return err
 	}
@@ -269,7 +281,7 @@ func inheritArtifact(ctx context.Context, from *proto.RestoreSource, h *fsm.Heir
 func (s *Server) inheritVectors(ctx context.Context, spec []byte, h *fsm.Heir) error {
 	read := s.cfg.ReadVectors
 	if read == nil {
-		read = dataset.ReadVectors
+		return errors.New("the job has pretrained vectors, and this server has no Config.ReadVectors")
 	}
 	j, err := job.FromJSON(spec)
 	if err != nil {

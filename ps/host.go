@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/replica"
 )
@@ -194,7 +194,7 @@ func (s *Server) deleteUnwanted(order *proto.NodeOrder, absent map[string]time.T
 		wanted[folderOf(o)] = true
 	}
 	s.mu.RLock()
-	stands := now.Sub(s.reported) < 4*client.HeartbeatInterval
+	stands := now.Sub(s.reported) < 4*control.HeartbeatInterval
 	s.mu.RUnlock()
 	root := filepath.Join(s.cfg.DataDir, groupsFolder)
 	found, _ := filepath.Glob(filepath.Join(root, "*", "*")) // the pattern is sound

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/replica"
 )
@@ -24,8 +24,8 @@ func (s *Server) report() *proto.NodeReport {
 	s.mu.Unlock()
 	r := &proto.NodeReport{
 		Node: s.cfg.Node, Role: role, Address: s.cfg.Advertise, Pool: s.cfg.Pool, Host: s.cfg.Host, Zone: s.cfg.Zone, MetricsAddress: s.cfg.MetricsAddress,
-		Incarnation: s.incarnation, CpuSeconds: client.CPUSeconds(), OrderRevision: obeyed,
-		CertificateEndsUnix: s.cfg.Identity.Ends(), Build: client.Build(),
+		Incarnation: s.incarnation, CpuSeconds: control.CPUSeconds(), OrderRevision: obeyed,
+		CertificateEndsUnix: s.cfg.Identity.Ends(), Build: control.Build(),
 	}
 	held, copied := s.use()
 	r.MemoryBytes, r.MemoryLimit = held+copied, s.memory.limit

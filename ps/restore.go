@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/replica"
 	"github.com/fathom-train/fathom/shard"
@@ -28,7 +28,7 @@ var (
 // away reports whether a group waits for the storage that it begins from; seen is that of bucket.Passing. A manifest has always
 // been seen, by the coordinator.
 func away(err error, seen bool) bool {
-	return errors.Is(err, replica.ErrElsewhere) || errors.Is(err, checkpoint.ErrNone) || errors.Is(err, export.ErrNone) ||
+	return errors.Is(err, replica.ErrElsewhere) || errors.Is(err, checkpoint.ErrNone) || errors.Is(err, artifact.ErrNone) ||
 		(errors.Is(err, errCheckpoint) || errors.Is(err, errVectors)) && bucket.Passing(err, seen)
 }
 

@@ -18,8 +18,8 @@ import (
 	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps/frame"
 	"github.com/fathom-train/fathom/ps/replica"
@@ -89,7 +89,7 @@ func New(cfg Config) (*Server, error) {
 	if err := cfg.Identity.CheckHost(cfg.Advertise); err != nil {
 		return nil, errors.Join(err, mux.Close(), unlock())
 	}
-	session := client.NewSession(cfg.Coordinators, cfg.Logger, cfg.dialOptions()...)
+	session := control.NewSession(cfg.Coordinators, cfg.Logger, cfg.dialOptions()...)
 	session.RunErrands(cfg.Errands)
 	s := &Server{
 		cfg: cfg, mux: mux, unlock: unlock,

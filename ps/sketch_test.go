@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/optim"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 )

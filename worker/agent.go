@@ -19,10 +19,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/proto/job"
 	shards "github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/tracing"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -67,7 +67,7 @@ func (c Config) dialOptions(role identity.Role) []grpc.DialOption {
 type Agent struct {
 	cfg         Config
 	log         *slog.Logger
-	session     *client.Session
+	session     *control.Session
 	metrics     *trainer.Metrics
 	incarnation uint64
 	orders      chan *proto.NodeOrder // newest order only
@@ -96,7 +96,7 @@ func New(cfg Config) (*Agent, error) {
 	a := &Agent{
 		cfg:         cfg,
 		log:         cfg.Logger,
-		session:     client.NewSession(cfg.Coordinators, cfg.Logger, cfg.dialOptions(identity.Coordinator)...),
+		session:     control.NewSession(cfg.Coordinators, cfg.Logger, cfg.dialOptions(identity.Coordinator)...),
 		incarnation: uint64(time.Now().UnixNano()),
 		orders:      make(chan *proto.NodeOrder, 1),
 		lanes:       map[int]*proto.LaneReport{},
@@ -269,8 +269,8 @@ func (a *Agent) nodeReport() *proto.NodeReport {
 	w.BusySeconds, w.ComputedLanes = a.metrics.Busy()
 	return &proto.NodeReport{
 		Node: a.cfg.Node, Role: "worker", MetricsAddress: a.cfg.MetricsAddress,
-		Incarnation: a.incarnation, CpuSeconds: client.CPUSeconds(), OrderRevision: a.obeyed, Worker: w,
-		CertificateEndsUnix: a.cfg.Identity.Ends(), Build: client.Build(), Leaving: a.leaving,
+		Incarnation: a.incarnation, CpuSeconds: control.CPUSeconds(), OrderRevision: a.obeyed, Worker: w,
+		CertificateEndsUnix: a.cfg.Identity.Ends(), Build: control.Build(), Leaving: a.leaving,
 	}
 }
 

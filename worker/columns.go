@@ -6,9 +6,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/worker/analysis/gate"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/gate"
 )
 
 // retrainingName matches the names that a follower gives its retrainings. Nothing else in such a job tells it from a first training.

@@ -10,12 +10,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/internal/events"
+	"github.com/fathom-train/fathom/worker/internal/recommend/events"
+	"github.com/fathom-train/fathom/worker/trained"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
@@ -64,7 +64,7 @@ func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, err
 		d = d.Records(folder.Location)
 	}
 	if j.SharesData() {
-		pass, err = dataset.NewPass(ctx, d, client.Build(), a.log)
+		pass, err = dataset.NewPass(ctx, d, control.Build(), a.log)
 	}
 	if pass != nil {
 		set, err = a.share(ctx, id, pass)
@@ -104,7 +104,7 @@ func (o *openData) describeTimes(ctx context.Context, r *proto.DataReport, j *jo
 	if j.Calendar() == nil {
 		return nil
 	}
-	r.OldestUnix, r.NewestUnix, err = dataset.FindInventory(ctx, d, client.Build()).TimeSpan(ctx, d, j.Spec.Updates.TimeColumn)
+	r.OldestUnix, r.NewestUnix, err = dataset.FindInventory(ctx, d, control.Build()).TimeSpan(ctx, d, j.Spec.Updates.TimeColumn)
 	if errors.As(err, new(*dataset.InputError)) {
 		text := fmt.Sprintf("no time passes for spec.updates.expire_days in this update: %v; correct spec.updates.time_column, or set expire_days to 0", err)
 		r.Notices = append(r.Notices, &proto.Notice{Text: text})
@@ -136,7 +136,7 @@ func (a *Agent) prepare(ctx context.Context, id string, j job.Job, d job.Data) (
 	}
 	pass := &events.Pass{Job: &j}
 	if j.Spec.From != nil {
-		if pass.Earlier, err = artifact.EarlierEvents(ctx, j.Spec.From); err != nil {
+		if pass.Earlier, err = trained.EarlierEvents(ctx, j.Spec.From); err != nil {
 			return nil, err
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
@@ -57,7 +57,7 @@ func (s *assignment) rowsOf(numbers []uint64) (blocks []trainer.Range, err error
 
 // scoreCandidates evaluates the ordered candidates of a supernet on some blocks.
 func (s *assignment) scoreCandidates(ctx context.Context, t *trainer.Trainer, numbers []uint64, blocks []trainer.Range) error {
-	var o search.ScoreRequest
+	var o strategy.ScoreRequest
 	if err := json.Unmarshal(s.order.GetCandidates(), &o); err != nil {
 		return fmt.Errorf("read the ordered candidates: %w", err)
 	}

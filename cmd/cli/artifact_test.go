@@ -17,19 +17,19 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/supernet"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
-	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/client"
-	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/report/jobtest"
+	"github.com/fathom-train/fathom/worker/trained"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
@@ -203,18 +203,18 @@ func (m *localModel) train(t *testing.T) {
 }
 
 // about describes the model with the score that it has on the servers.
-func (m *localModel) about(t *testing.T) export.About {
+func (m *localModel) about(t *testing.T) artifact.About {
 	t.Helper()
 	schema, _, err := m.client.Describe(t.Context(), 0, m.at)
 	if err != nil {
 		t.Fatal(err)
 	}
-	about, err := artifact.About(m.job, nil, schema.Tables, schema.Phase)
+	about, err := trained.About(m.job, nil, schema.Tables, schema.Phase)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if m.stage != m.job { // the names of the tables tell what the coordinator does
-		told, err := artifact.About(m.job, m.stage.JSON(), schema.Tables, schema.Phase)
+		told, err := trained.About(m.job, m.stage.JSON(), schema.Tables, schema.Phase)
 		if err != nil || string(told.Job) != string(about.Job) {
 			t.Errorf("the winner's job is\n%s\nby its tables\n%s\n%v", told.Job, about.Job, err)
 		}
@@ -348,7 +348,7 @@ func TestArtifactPredictsWhatTheServersDid(t *testing.T) {
 				m := trainLocally(t, shards, c.widths, c.sets...)
 				about := m.about(t)
 				dir := filepath.Join(t.TempDir(), "artifact")
-				manifest, err := export.Write(t.Context(), dir, about, export.FromServers(m.client, m.routes, m.at, about.Tensors))
+				manifest, err := artifact.Write(t.Context(), dir, about, artifact.FromServers(m.client, m.routes, m.at, about.Tensors))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -362,7 +362,7 @@ func TestArtifactPredictsWhatTheServersDid(t *testing.T) {
 				b, from := m.checkpoint(t)
 				slices.Reverse(from.Files) // their order is no matter
 				dir = filepath.Join(t.TempDir(), "artifact")
-				if _, err := export.Write(t.Context(), dir, about, export.FromCheckpoint(b, from)); err != nil {
+				if _, err := artifact.Write(t.Context(), dir, about, artifact.FromCheckpoint(b, from)); err != nil {
 					t.Fatal(err)
 				}
 				sameFiles(t, "checkpoint", want, files(t, dir))
@@ -399,7 +399,7 @@ func checkPredictions(t *testing.T, dir string, want checkpoint.Score) {
 }
 
 // checkBytes wants the bytes of the manifest to be those the servers report.
-func (m *localModel) checkBytes(t *testing.T, manifest *export.Manifest) {
+func (m *localModel) checkBytes(t *testing.T, manifest *artifact.Manifest) {
 	t.Helper()
 	of, err := job.FromJSON(manifest.Job)
 	if err != nil {
@@ -444,7 +444,7 @@ func exported(t *testing.T, sets ...string) (dir string) {
 	m := trainLocally(t, 1, nil, sets...)
 	about := m.about(t)
 	dir = filepath.Join(t.TempDir(), "artifact")
-	if _, err := export.Write(t.Context(), dir, about, export.FromServers(m.client, m.routes, m.at, about.Tensors)); err != nil {
+	if _, err := artifact.Write(t.Context(), dir, about, artifact.FromServers(m.client, m.routes, m.at, about.Tensors)); err != nil {
 		t.Fatal(err)
 	}
 	return dir

@@ -13,13 +13,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/bench"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
+	"github.com/fathom-train/fathom/cmd/internal/bench"
+	"github.com/fathom-train/fathom/cmd/internal/show/progress"
+	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 )
 
@@ -201,15 +201,15 @@ func (a *app) trainMeasured(ctx context.Context, j *job.Job, dir string, how tra
 		return fmt.Errorf("make a working directory: %w", err)
 	}
 	started, restarted := false, func(process string, _ int) { t.Restarted(process) }
-	_, err = a.onLocalCluster(ctx, j, dir, how, restarted, func(up context.Context, c train.Cluster, control client.API) error {
+	_, err = a.onLocalCluster(ctx, j, dir, how, restarted, func(up context.Context, c train.Cluster, api control.API) error {
 		started = true
 		t.Started(c.Metrics())
-		name, err := control.Submit(up, j.JSON())
+		name, err := api.Submit(up, j.JSON())
 		if err != nil {
 			return err
 		}
-		err = control.Watch(up, name, func(s *proto.JobStatus) error {
-			if client.Ended(s.GetPhase()) {
+		err = api.Watch(up, name, func(s *proto.JobStatus) error {
+			if control.Ended(s.GetPhase()) {
 				if err := train.Ended(s); err != nil {
 					return err
 				}

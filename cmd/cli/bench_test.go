@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/bench"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/profile"
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report/jobtest"
+	"github.com/fathom-train/fathom/cmd/internal/bench"
+	"github.com/fathom-train/fathom/cmd/internal/show/profile"
+	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/report/jobtest"
 )
 
 func TestBenchRefuses(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/bench"
+	"github.com/fathom-train/fathom/cmd/internal/bench"
 )
 
 func (a *app) newBenchServe() *cobra.Command {

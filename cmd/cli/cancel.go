@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/proto/control"
 )
 
 func (a *app) newCancel() *cobra.Command {
@@ -13,7 +13,7 @@ func (a *app) newCancel() *cobra.Command {
 		Use:   "cancel JOB",
 		Short: "Cancel a job",
 		Args:  cobra.ExactArgs(1),
-	}, func(ctx context.Context, c client.API, o output, job string) error {
+	}, func(ctx context.Context, c control.API, o output, job string) error {
 		s, err := c.Cancel(ctx, job)
 		if err != nil {
 			return err

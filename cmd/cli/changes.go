@@ -9,15 +9,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/newfile"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // changesFlags are those of fathom export that are about two artifacts.
@@ -45,7 +45,7 @@ type changesResult struct {
 
 // exportChanges compares or joins artifacts. whole writes that of the job or checkpoint named on
 // the command line, if any is.
-func (a *app) exportChanges(ctx context.Context, f changesFlags, output output, out artifact.Destination, none bool, whole func(dir string) (*export.Manifest, error)) (err error) {
+func (a *app) exportChanges(ctx context.Context, f changesFlags, output output, out trained.Destination, none bool, whole func(dir string) (*artifact.Manifest, error)) (err error) {
 	switch {
 	case f == changesFlags{model: f.model} && none:
 		return a.exportWhole(ctx, f.model, output, out)
@@ -60,19 +60,19 @@ func (a *app) exportChanges(ctx context.Context, f changesFlags, output output, 
 	}
 	defer func() { err = errors.Join(err, since.Close()) }()
 	if f.apply != "" {
-		var m *export.Manifest
-		err := artifact.Local(ctx, f.apply, func(changes string) (err error) {
-			m, err = export.ApplyChanges(ctx, out.Dir, since, changes)
+		var m *artifact.Manifest
+		err := trained.Local(ctx, f.apply, func(changes string) (err error) {
+			m, err = artifact.ApplyChanges(ctx, out.Dir, since, changes)
 			return err
 		})
-		if err := deliver(ctx, out, export.ManifestName, err); err != nil {
+		if err := deliver(ctx, out, artifact.ManifestName, err); err != nil {
 			return err
 		}
 		return a.tellArtifact(output, out.Name, m, nil)
 	}
-	return a.withModel(ctx, f.model, out.Dir, whole, func(to *export.Artifact, _ *job.Job) error {
-		c, err := export.WriteChanges(ctx, out.Dir, since, to)
-		if err := deliver(ctx, out, export.ChangesName, err); err != nil {
+	return a.withModel(ctx, f.model, out.Dir, whole, func(to *artifact.Artifact, _ *job.Job) error {
+		c, err := artifact.WriteChanges(ctx, out.Dir, since, to)
+		if err := deliver(ctx, out, artifact.ChangesName, err); err != nil {
 			return err
 		}
 		return a.tellChanges(output, out.Name, c)
@@ -80,9 +80,9 @@ func (a *app) exportChanges(ctx context.Context, f changesFlags, output output, 
 }
 
 // deliver completes an export that has ended with err. last is the file that shows readers that it is complete.
-func deliver(ctx context.Context, out artifact.Destination, last string, err error) error {
+func deliver(ctx context.Context, out trained.Destination, last string, err error) error {
 	switch {
-	case errors.Is(err, export.ErrExists) || errors.Is(err, export.ErrOtherModel):
+	case errors.Is(err, artifact.ErrExists) || errors.Is(err, artifact.ErrOtherModel):
 		return fault.Input(err)
 	case err != nil:
 		return err
@@ -91,15 +91,15 @@ func deliver(ctx context.Context, out artifact.Destination, last string, err err
 }
 
 // exportWhole writes a copy of an artifact that needs no files of earlier models.
-func (a *app) exportWhole(ctx context.Context, model string, output output, out artifact.Destination) error {
-	if e, members, err := artifact.CopyEnsemble(ctx, model, out); err != nil {
+func (a *app) exportWhole(ctx context.Context, model string, output output, out trained.Destination) error {
+	if e, members, err := trained.CopyEnsemble(ctx, model, out); err != nil {
 		return err
 	} else if e != nil {
 		return a.tellEnsemble(output, out.Name, e, members)
 	}
-	return a.withModel(ctx, model, out.Dir, nil, func(from *export.Artifact, _ *job.Job) error {
+	return a.withModel(ctx, model, out.Dir, nil, func(from *artifact.Artifact, _ *job.Job) error {
 		m, err := from.Copy(ctx, out.Dir)
-		if err := deliver(ctx, out, export.ManifestName, err); err != nil {
+		if err := deliver(ctx, out, artifact.ManifestName, err); err != nil {
 			return err
 		}
 		return a.tellArtifact(output, out.Name, m, nil)
@@ -108,19 +108,19 @@ func (a *app) exportWhole(ctx context.Context, model string, output output, out 
 
 // withModel calls f with the artifact in a directory. Without one, whole writes it to a temporary
 // one beside dir.
-func (a *app) withModel(ctx context.Context, model, dir string, whole func(dir string) (*export.Manifest, error), f func(*export.Artifact, *job.Job) error) error {
-	open := func(ctx context.Context, location string) (*artifact.Models, error) {
+func (a *app) withModel(ctx context.Context, model, dir string, whole func(dir string) (*artifact.Manifest, error), f func(*artifact.Artifact, *job.Job) error) error {
+	open := func(ctx context.Context, location string) (*trained.Models, error) {
 		m, j, err := a.openSingle(ctx, location)
 		if err != nil {
 			return nil, err
 		}
-		return artifact.Single(m, j), nil
+		return trained.Single(m, j), nil
 	}
-	return withModels(ctx, model, dir, whole, open, func(m *artifact.Models) error { return f(m.Members[0].Artifact, m.Members[0].Job) })
+	return withModels(ctx, model, dir, whole, open, func(m *trained.Models) error { return f(m.Members[0].Artifact, m.Members[0].Job) })
 }
 
 // withModels is withModel for those who may take an ensemble, as open does.
-func withModels(ctx context.Context, model, dir string, whole func(dir string) (*export.Manifest, error), open func(context.Context, string) (*artifact.Models, error), f func(*artifact.Models) error) (err error) {
+func withModels(ctx context.Context, model, dir string, whole func(dir string) (*artifact.Manifest, error), open func(context.Context, string) (*trained.Models, error), f func(*trained.Models) error) (err error) {
 	if model == "" {
 		if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 			return err
@@ -141,7 +141,7 @@ func withModels(ctx context.Context, model, dir string, whole func(dir string) (
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
 	for _, m := range from.Members {
-		if err := artifact.CheckRange(ctx, m.Artifact); err != nil {
+		if err := trained.CheckRange(ctx, m.Artifact); err != nil {
 			return fmt.Errorf("%s: %w", model, err)
 		}
 	}
@@ -149,7 +149,7 @@ func withModels(ctx context.Context, model, dir string, whole func(dir string) (
 }
 
 // tellEnsemble reports the sizes of all members together.
-func (a *app) tellEnsemble(output output, dir string, e *export.Ensemble, members []*export.Manifest) error {
+func (a *app) tellEnsemble(output output, dir string, e *artifact.Ensemble, members []*artifact.Manifest) error {
 	all := &report.Artifact{Dir: dir, StateHash: e.StateHash, Step: members[0].Step}
 	for _, m := range members {
 		one := report.ArtifactOf(dir, m)
@@ -163,7 +163,7 @@ func (a *app) tellEnsemble(output output, dir string, e *export.Ensemble, member
 	return nil
 }
 
-func (a *app) tellChanges(output output, dir string, c *export.Changes) error {
+func (a *app) tellChanges(output output, dir string, c *artifact.Changes) error {
 	r := changesResult{Dir: dir, Step: c.Model.Step, StateHash: c.Model.StateHash, SinceHash: c.Since.StateHash, FileBytes: c.Bytes()}
 	for i, t := range c.Tables {
 		r.Rows, r.Gone, r.ModelRows = r.Rows+t.Rows, r.Gone+t.Gone, r.ModelRows+c.Model.Tables[i].Rows

@@ -11,13 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/process"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/cmd/internal/training/chaos"
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/chaos"
+	"github.com/fathom-train/fathom/cmd/internal/process"
+	"github.com/fathom-train/fathom/cmd/internal/show/progress"
+	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // chaosFlags are the flags of fathom chaos.
@@ -144,7 +144,7 @@ func (a *app) trainFor(ctx context.Context, j *job.Job, dir string, f *chaosFlag
 	p := progress.New(io.Discard, f.run.output == outputJSON, a.now)
 	training := train.Session{Progress: p}
 	o := train.Options{LogLevel: f.run.log.String(), Insecure: f.run.insecure, RestartsMax: 20 + 10*f.Faults}
-	_, err = a.onLocalCluster(ctx, j, dir, o, p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) error {
+	_, err = a.onLocalCluster(ctx, j, dir, o, p.Restarted, func(ctx context.Context, c train.Cluster, control control.API) error {
 		training.Cluster, training.Control = c, control
 		if m != nil {
 			v, ok := c.(chaos.Cluster)

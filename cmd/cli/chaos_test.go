@@ -9,11 +9,11 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/training/chaos"
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report/jobtest"
+	"github.com/fathom-train/fathom/cmd/internal/chaos"
+	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/report/jobtest"
 )
 
 func TestChaosRefusesABadCommandLine(t *testing.T) {

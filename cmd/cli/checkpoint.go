@@ -8,14 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 func (a *app) newCheckpoint() *cobra.Command {
@@ -35,7 +35,7 @@ func (a *app) newCheckpointCreate() *cobra.Command {
 		Use:   "create [JOB]",
 		Short: "Create a checkpoint of a running job, which stays until you delete it",
 		Args:  cobra.MaximumNArgs(1),
-	}, func(ctx context.Context, c client.API, o output, job string) error {
+	}, func(ctx context.Context, c control.API, o output, job string) error {
 		info, err := c.Checkpoint(ctx, &proto.CheckpointRequest{Job: job, Pin: true})
 		if err != nil {
 			return err
@@ -72,7 +72,7 @@ func (a *app) newCheckpointList() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return artifact.WithBucket(cmd.Context(), location, func(b checkpoint.Bucket) error {
+			return trained.WithBucket(cmd.Context(), location, func(b checkpoint.Bucket) error {
 				all, err := checkpoint.List(cmd.Context(), b)
 				if err != nil {
 					return err
@@ -115,8 +115,8 @@ func (a *app) newCheckpointVerify() *cobra.Command {
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			return artifact.WithCheckpoint(ctx, args[0], func(location string, b checkpoint.Bucket, m *checkpoint.Manifest) error {
-				if err := artifact.VerifyCheckpoint(ctx, location, b, m); err != nil {
+			return trained.WithCheckpoint(ctx, args[0], func(location string, b checkpoint.Bucket, m *checkpoint.Manifest) error {
+				if err := trained.VerifyCheckpoint(ctx, location, b, m); err != nil {
 					return err
 				}
 				fmt.Fprintf(a.out, "%s is sound: step %d, %d shards, %d rows, %s, state hash %s\n", location, m.Step, len(m.Files), m.Rows(), show.Bytes(m.Bytes()), m.StateHash)
@@ -140,15 +140,15 @@ The checkpoint contains its job. The new cluster may have another size, for exam
 with --set spec.cluster.shards=8, and still trains a bit-identical model.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			m, location, err := artifact.NewestCheckpoint(cmd.Context(), args[0])
+			m, location, err := trained.NewestCheckpoint(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			j, err := artifact.CheckpointJob(m, sets)
+			j, err := trained.CheckpointJob(m, sets)
 			if err != nil {
 				return err
 			}
-			return a.withControl(&f, func(c client.API) error {
+			return a.withControl(&f, func(c control.API) error {
 				name, err := a.enqueue(cmd.Context(), c, &proto.SubmitRequest{Spec: j.JSON(), Restore: location})
 				if err != nil {
 					return err
@@ -184,7 +184,7 @@ those is deleted.`,
 				return err
 			}
 			above, name := checkpoint.Split(location, 2)
-			return artifact.WithBucket(ctx, above, func(b checkpoint.Bucket) error {
+			return trained.WithBucket(ctx, above, func(b checkpoint.Bucket) error {
 				// Named exactly: the newest is never meant by chance.
 				_, err := checkpoint.ReadManifest(ctx, b, name)
 				if errors.Is(err, checkpoint.ErrNone) {

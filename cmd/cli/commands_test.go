@@ -17,16 +17,16 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/logs"
-	"github.com/fathom-train/fathom/cmd/internal/training/shortjob"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
-	"github.com/fathom-train/fathom/coordinator/report/jobtest"
+	"github.com/fathom-train/fathom/cmd/internal/show/logs"
+	"github.com/fathom-train/fathom/cmd/internal/train/shortjob"
 	"github.com/fathom-train/fathom/deploy/local"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/version"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/report/jobtest"
 )
 
 func TestExitCodes(t *testing.T) {

@@ -13,13 +13,13 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
-	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 )
 
-func dialControl(addrs []string, self *identity.Source, options ...grpc.DialOption) (client.API, error) {
-	c, err := client.Dial(addrs, append(options, grpc.WithTransportCredentials(self.Dialer(identity.Coordinator)))...)
+func dialControl(addrs []string, self *identity.Source, options ...grpc.DialOption) (control.API, error) {
+	c, err := control.Dial(addrs, append(options, grpc.WithTransportCredentials(self.Dialer(identity.Coordinator)))...)
 	if err != nil {
 		return nil, err
 	}
@@ -59,22 +59,22 @@ func (f *controlFlags) addresses() []string {
 }
 
 // controlCommand completes a command that talks to the coordinators, and whose only argument may name a job.
-func (a *app) controlCommand(cmd *cobra.Command, do func(ctx context.Context, c client.API, o output, job string) error) *cobra.Command {
+func (a *app) controlCommand(cmd *cobra.Command, do func(ctx context.Context, c control.API, o output, job string) error) *cobra.Command {
 	var f controlFlags
 	f.add(cmd)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		f.cluster.prefer(optional(args))
-		return a.withControl(&f, func(c client.API) error { return do(cmd.Context(), c, f.output, optional(args)) })
+		return a.withControl(&f, func(c control.API) error { return do(cmd.Context(), c, f.output, optional(args)) })
 	}
 	return cmd
 }
 
 // withControl dials the coordinators, calls f, and hangs up.
-func (a *app) withControl(f *controlFlags, do func(client.API) error) (err error) {
+func (a *app) withControl(f *controlFlags, do func(control.API) error) (err error) {
 	if on, err := a.inCluster(&f.cluster); err != nil {
 		return err
 	} else if !on {
-		return a.withIdentity(f, func(c client.API, _ *identity.Source) error { return do(c) })
+		return a.withIdentity(f, func(c control.API, _ *identity.Source) error { return do(c) })
 	}
 	c, job, err := f.cluster.find(a.interrupts.ctx)
 	if err != nil {
@@ -84,7 +84,7 @@ func (a *app) withControl(f *controlFlags, do func(client.API) error) (err error
 }
 
 // withIdentity is withControl for commands that dial nodes, too.
-func (a *app) withIdentity(f *controlFlags, do func(client.API, *identity.Source) error) (err error) {
+func (a *app) withIdentity(f *controlFlags, do func(control.API, *identity.Source) error) (err error) {
 	if on, err := a.inCluster(&f.cluster); err != nil || on {
 		return errors.Join(err, fault.Input(errors.New("this command talks to the servers themselves, which only works inside the Kubernetes cluster")))
 	}

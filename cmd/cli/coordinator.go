@@ -13,16 +13,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/embedded"
-	"github.com/fathom-train/fathom/cmd/internal/platform/process"
+	"github.com/fathom-train/fathom/cmd/internal/process"
+	"github.com/fathom-train/fathom/cmd/internal/process/embedded"
 	"github.com/fathom-train/fathom/coordinator"
-	"github.com/fathom-train/fathom/coordinator/publish"
 	"github.com/fathom-train/fathom/coordinator/store"
-	"github.com/fathom-train/fathom/deploy/launch"
-	"github.com/fathom-train/fathom/deploy/manifest"
-	"github.com/fathom-train/fathom/deploy/scale"
+	"github.com/fathom-train/fathom/deploy/kube/launch"
+	"github.com/fathom-train/fathom/deploy/kube/manifest"
+	"github.com/fathom-train/fathom/deploy/kube/scale"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/worker/publish"
 )
 
 // localCheckpointsDir keeps the models of a cluster on one machine that has no --checkpoint-dir. It lies beside the data of the

@@ -10,14 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/diagnose"
-	"github.com/fathom-train/fathom/cmd/internal/platform/process"
-	"github.com/fathom-train/fathom/cmd/internal/training/draft"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/cmd/internal/diagnose"
+	"github.com/fathom-train/fathom/cmd/internal/process"
+	"github.com/fathom-train/fathom/cmd/internal/schema"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
 func (a *app) newData() *cobra.Command {
@@ -198,7 +198,7 @@ func (a *app) proposeFields(ctx context.Context, d job.Data, o output) error {
 		}
 		return writeJSON(a.out, found)
 	}
-	made, err := draft.Look(ctx, draft.Options{Data: d})
+	made, err := schema.Look(ctx, schema.Options{Data: d})
 	if err != nil {
 		return err
 	}

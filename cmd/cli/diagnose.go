@@ -12,15 +12,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/diagnose"
-	"github.com/fathom-train/fathom/cmd/internal/training/draft"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/diagnose"
+	"github.com/fathom-train/fathom/cmd/internal/schema"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/worker/analysis/probe"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trained"
+	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
 // diagnoseFlags are the flags of fathom diagnose.
@@ -135,7 +135,7 @@ func (a *app) describedData(ctx context.Context, f *diagnoseFlags, args []string
 	}
 	d := job.Data{Rules: job.RulesDefault, Train: args, Root: cmp.Or(f.records.root, ".")}
 	f.records.reading.apply(&d)
-	made, err := draft.Look(ctx, draft.Options{Data: d, Label: f.label})
+	made, err := schema.Look(ctx, schema.Options{Data: d, Label: f.label})
 	if err != nil {
 		return job.Data{}, err
 	}
@@ -178,13 +178,13 @@ func (a *app) diagnoseModels(ctx context.Context, f *diagnoseFlags) (err error) 
 		defer opened.Close() // read only
 		// With two models, the average must be that of the exported ones.
 		if len(f.models) == 1 && hasLearned(j, f.records.split) {
-			measured, release, err := a.openMeasured(ctx, place, artifact.Single(opened, j), f.records.split)
+			measured, release, err := a.openMeasured(ctx, place, trained.Single(opened, j), f.records.split)
 			if err != nil {
 				return err
 			}
 			defer release() // read only, and a temporary copy
 			opened = measured.Members[0].Artifact
-			if j, err = artifact.JobOf(opened); err != nil {
+			if j, err = trained.JobOf(opened); err != nil {
 				return err
 			}
 			j = beforeFinalStage(j)

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/diagnose"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/worker/artifact/untrained"
+	"github.com/fathom-train/fathom/cmd/internal/diagnose"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/untrained"
 )
 
 // toldByPage writes records whose label is told by their page, and whose color tells nothing, and returns their file.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/training/hashes"
-	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/cmd/internal/train/hashes"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
 )
 
@@ -37,7 +37,7 @@ hashes in its working directory, which you name with --run.`,
 				}
 				return a.printHash(h, step, f.output)
 			}
-			return a.withIdentity(&f, func(c client.API, self *identity.Source) error {
+			return a.withIdentity(&f, func(c control.API, self *identity.Source) error {
 				h, err := hashes.Collect(cmd.Context(), c, self, job)
 				if err != nil {
 					return err

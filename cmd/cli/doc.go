@@ -10,5 +10,5 @@
 //   - errors are lines "fathom: ..." on standard error, never a usage dump;
 //   - log lines go to standard error, results to standard output;
 //   - every long-running process serves metrics, health and its newest log
-//     lines over HTTP (cmd/internal/platform/process).
+//     lines over HTTP (cmd/internal/process).
 package cli

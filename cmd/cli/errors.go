@@ -10,12 +10,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/show/progress"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -57,7 +57,7 @@ func exitCode(err error) int {
 		return exitFailed
 	case errors.Is(err, worker.ErrJobFailed):
 		return exitInput // nothing that a restart of the worker changes
-	case fault.IsInput(err), errors.Is(err, export.ErrCompact), errors.As(err, new(usageError)), errors.As(err, new(*job.Faults)), errors.As(err, new(*dataset.InputError)):
+	case fault.IsInput(err), errors.Is(err, artifact.ErrCompact), errors.As(err, new(usageError)), errors.As(err, new(*job.Faults)), errors.As(err, new(*dataset.InputError)):
 		return exitInput
 	}
 	switch rpcStatus(err).Code() {

@@ -13,13 +13,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/cmd/internal/predict"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/worker/analysis/explain"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/explain"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // evaluateFlags are the flags of fathom evaluate.
@@ -148,7 +148,7 @@ func (a *app) evaluate(ctx context.Context, f *evaluateFlags) (err error) {
 func (a *app) agreeOnTerms(ctx context.Context, f *evaluateFlags) error {
 	var weights, groups []string
 	for _, location := range []string{f.model, f.Name} {
-		models, release, err := openKept(ctx, a.resident, artifact.OpenLazily, location)
+		models, release, err := openKept(ctx, a.resident, trained.OpenLazily, location)
 		if err != nil {
 			return err
 		}
@@ -173,7 +173,7 @@ func (a *app) agreeOnTerms(ctx context.Context, f *evaluateFlags) error {
 
 // withPredictions opens a model and the records to measure it on, which show some columns.
 func (a *app) withPredictions(ctx context.Context, f *evaluateFlags, location string, shown []string, use func(*predict.Predictions) error) (err error) {
-	models, release, err := openKept(ctx, a.resident, artifact.OpenLazily, location)
+	models, release, err := openKept(ctx, a.resident, trained.OpenLazily, location)
 	if err != nil {
 		return err
 	}

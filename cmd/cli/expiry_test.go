@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/deploy/certs"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/worker/report/jobtest"
 )
 
 // TestCertificatesThatRunOutAreSeenComing by whoever uses them, and shown when it has happened.

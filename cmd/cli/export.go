@@ -12,16 +12,16 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/frontier"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/analysis/budget"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/budget"
 	"github.com/fathom-train/fathom/worker/finish"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 func (a *app) newExport() *cobra.Command {
@@ -97,14 +97,14 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 				}
 				shrunk, c.model = c.model, ""
 			}
-			whole := func(dir string) (m *export.Manifest, err error) {
+			whole := func(dir string) (m *artifact.Manifest, err error) {
 				if shrunk != "" {
 					return a.shrink(cmd.Context(), shrunk, dir, b)
 				}
 				if from != "" {
 					return budget.Export(cmd.Context(), from, dir, b)
 				}
-				err = a.withServers(&f, optional(args), func(c client.API, self *identity.Source) (err error) {
+				err = a.withServers(&f, optional(args), func(c control.API, self *identity.Source) (err error) {
 					m, err = a.exportJob(cmd.Context(), c, self, optional(args), dir, b)
 					return err
 				})
@@ -118,7 +118,7 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 			if err != nil {
 				return fault.Input(err)
 			}
-			return artifact.To(cmd.Context(), out, func(to artifact.Destination) error {
+			return trained.To(cmd.Context(), out, func(to trained.Destination) error {
 				switch none := from+shrunk == "" && len(args) == 0; {
 				case onnx:
 					return a.exportONNX(cmd.Context(), &o, f.output, c.model, to, none, whole)
@@ -128,7 +128,7 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 					return a.exportChanges(cmd.Context(), c, f.output, to, none, whole)
 				}
 				m, err := whole(to.Dir)
-				if err := deliver(cmd.Context(), to, export.ManifestName, err); err != nil {
+				if err := deliver(cmd.Context(), to, artifact.ManifestName, err); err != nil {
 					return err
 				}
 				if fitted, err := report.BudgetOf(m); err == nil { // tellArtifact reports the error
@@ -160,7 +160,7 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 }
 
 // withServers is like withIdentity, but on Kubernetes it also tunnels to the parameter servers, which an export reads.
-func (a *app) withServers(f *controlFlags, job string, do func(client.API, *identity.Source) error) error {
+func (a *app) withServers(f *controlFlags, job string, do func(control.API, *identity.Source) error) error {
 	if on, err := a.inCluster(&f.cluster); err != nil {
 		return err
 	} else if !on {
@@ -171,8 +171,8 @@ func (a *app) withServers(f *controlFlags, job string, do func(client.API, *iden
 	if err != nil {
 		return err
 	}
-	return kubeError(c.ReachServers(a.interrupts.ctx, name, a.dial, func(control client.API, self *identity.Source, options []grpc.DialOption) error {
-		return do(artifact.Tunnel{API: control, Options: options}, self)
+	return kubeError(c.ReachServers(a.interrupts.ctx, name, a.dial, func(control control.API, self *identity.Source, options []grpc.DialOption) error {
+		return do(trained.Tunnel{API: control, Options: options}, self)
 	}))
 }
 
@@ -182,7 +182,7 @@ func isSubmitter(self *identity.Source) bool {
 }
 
 // exportJob exports a job by its name; the empty name means the newest.
-func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source, name, dir string, o budget.Options) (*export.Manifest, error) {
+func (a *app) exportJob(ctx context.Context, c control.API, self *identity.Source, name, dir string, o budget.Options) (*artifact.Manifest, error) {
 	s, err := c.Status(ctx, name)
 	if err != nil {
 		return nil, err
@@ -194,8 +194,8 @@ func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source
 		if err != nil {
 			return nil, err
 		}
-		return m.Export(ctx, dir, o, func() (*export.Manifest, error) {
-			if _, err := c.Groups(ctx, client.NameOf(s)); (!isSubmitter(self) || m.Checkpoint == "") && status.Code(err) != codes.FailedPrecondition {
+		return m.Export(ctx, dir, o, func() (*artifact.Manifest, error) {
+			if _, err := c.Groups(ctx, control.NameOf(s)); (!isSubmitter(self) || m.Checkpoint == "") && status.Code(err) != codes.FailedPrecondition {
 				return a.exportServers(ctx, c, self, s, dir, func(float64) {})
 			}
 			if why := s.GetCheckpointError(); m.Checkpoint == "" && why != "" {
@@ -210,14 +210,14 @@ func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source
 		return nil, fault.Input(fmt.Errorf("job %s has no trained model: it is %s; export its newest checkpoint with --checkpoint", s.GetJob(), report.Phase(s.GetPhase())))
 	}
 	// Training continues on the servers, so only a checkpoint has a consistent state.
-	info, err := c.Checkpoint(ctx, &proto.CheckpointRequest{Job: client.NameOf(s)})
+	info, err := c.Checkpoint(ctx, &proto.CheckpointRequest{Job: control.NameOf(s)})
 	if err != nil {
 		return nil, err
 	}
 	return budget.Export(ctx, info.GetLocation(), dir, o)
 }
 
-func (a *app) tellArtifact(output output, dir string, m *export.Manifest, found *frontier.Frontier) error {
+func (a *app) tellArtifact(output output, dir string, m *artifact.Manifest, found *frontier.Frontier) error {
 	b, err := report.BudgetOf(m)
 	if err != nil {
 		return err

@@ -8,14 +8,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/shard"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // enlarged is a model in which the last weight of one row is replaced.
 type enlarged struct {
-	export.Source
+	artifact.Source
 	weight float32
 }
 
@@ -34,7 +34,7 @@ func TestExportRefusesWeightsThatDoNotFit(t *testing.T) {
 		rows[i] = append(rows[i], []string{"0", "1"}[i%2])
 	}
 	small, data := untrainedModel(t, append(names, "label"), rows)
-	from, _, err := artifact.OpenSingle(t.Context(), small)
+	from, _, err := trained.OpenSingle(t.Context(), small)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +42,7 @@ func TestExportRefusesWeightsThatDoNotFit(t *testing.T) {
 	all := []string{"f16", "f8", "int8", "int4", "int3", "int2", "int1", "int8/table", "int4/dimension", "int2/table"}
 	for weight, fit := range map[float32][]string{1000: all, 65504: {"f16", "int8", "int8/table"}, -70000: {"int8", "int8/table"}, 1e6: nil} {
 		model := filepath.Join(t.TempDir(), "model")
-		if _, err := export.Write(t.Context(), model, from.Manifest.About, enlarged{export.FromArtifact(from), weight}); err != nil {
+		if _, err := artifact.Write(t.Context(), model, from.Manifest.About, enlarged{artifact.FromArtifact(from), weight}); err != nil {
 			t.Fatal(err)
 		}
 		for _, precision := range all {

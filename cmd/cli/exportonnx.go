@@ -8,15 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/onnx"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/onnx"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // onnxFlags are the flags of fathom export for ONNX files.
@@ -66,11 +66,11 @@ type onnxInput struct {
 }
 
 // exportONNX converts the artifact at model to ONNX. If model is empty, it first calls whole to export one.
-func (a *app) exportONNX(ctx context.Context, f *onnxFlags, output output, model string, to artifact.Destination, none bool, whole func(dir string) (*export.Manifest, error)) error {
+func (a *app) exportONNX(ctx context.Context, f *onnxFlags, output output, model string, to trained.Destination, none bool, whole func(dir string) (*artifact.Manifest, error)) error {
 	if model != "" && !none {
 		return fault.Input(errors.New("give one of a job, --checkpoint and --model"))
 	}
-	return withModels(ctx, model, to.Dir, whole, artifact.Open, func(from *artifact.Models) error {
+	return withModels(ctx, model, to.Dir, whole, trained.Open, func(from *trained.Models) error {
 		o := onnx.Options{Lists: f.lists}
 		if len(f.values) > 0 {
 			d, err := valuesOf(ctx, from.Members[0].Job.Spec.Data, f.values)
@@ -80,7 +80,7 @@ func (a *app) exportONNX(ctx context.Context, f *onnxFlags, output output, model
 			o.Values = &d
 		}
 		r, err := onnx.Write(ctx, to.Dir, from, o)
-		if errors.Is(err, export.ErrExists) || errors.Is(err, onnx.ErrOptions) {
+		if errors.Is(err, artifact.ErrExists) || errors.Is(err, onnx.ErrOptions) {
 			return fault.Input(err)
 		}
 		if err == nil {
@@ -105,7 +105,7 @@ func valuesOf(ctx context.Context, d job.Data, files []string) (_ job.Data, err 
 	return dataset.Fit(ctx, d)
 }
 
-func (a *app) tellONNX(output output, file string, m *artifact.Models, r *onnx.Result) error {
+func (a *app) tellONNX(output output, file string, m *trained.Models, r *onnx.Result) error {
 	step := m.Members[0].Manifest.Step
 	if output == outputJSON {
 		out := onnxResult{File: file, Opset: r.Opset, FileBytes: r.Bytes, Step: step, StateHash: m.Hash}

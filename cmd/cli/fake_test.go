@@ -14,16 +14,16 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/report/jobtest"
 )
 
 // fakeControl is a coordinator that knows the given statuses.
 type fakeControl struct {
-	client.API // panics when a command calls what no test of it expects
+	control.API // panics when a command calls what no test of it expects
 
 	jobs     []*proto.JobStatus
 	watched  []*proto.JobStatus // what Watch tells
@@ -131,9 +131,9 @@ func newTestApp(t *testing.T, c *fakeControl) (a *app, out, errs *lockedBuffer) 
 	a = &app{
 		in: &bytes.Buffer{}, out: out, err: errs,
 		interrupts: newInterrupts(t.Context()),
-		dial:       func([]string, *identity.Source, ...grpc.DialOption) (client.API, error) { return c, nil },
-		exportServers: func(_ context.Context, _ client.API, _ *identity.Source, s *proto.JobStatus, dir string, _ func(float64)) (*export.Manifest, error) {
-			return &export.Manifest{Step: s.GetStep(), Name: s.GetJob(), StateHash: s.GetModelHash()}, os.MkdirAll(dir, 0o755)
+		dial:       func([]string, *identity.Source, ...grpc.DialOption) (control.API, error) { return c, nil },
+		exportServers: func(_ context.Context, _ control.API, _ *identity.Source, s *proto.JobStatus, dir string, _ func(float64)) (*artifact.Manifest, error) {
+			return &artifact.Manifest{Step: s.GetStep(), Name: s.GetJob(), StateHash: s.GetModelHash()}, os.MkdirAll(dir, 0o755)
 		},
 		runsDir: func() (string, error) { return kept, nil },
 		now:     func() time.Time { return jobtest.Start },

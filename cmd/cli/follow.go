@@ -12,16 +12,16 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/cmd/internal/show/follow"
+	"github.com/fathom-train/fathom/cmd/internal/show/progress"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // newFollow returns the commands that inspect and correct a follower (fathom run --follow).
@@ -35,7 +35,7 @@ func (a *app) newFollow() *cobra.Command {
 			if len(args) > 0 {
 				told, err = storedFollower(cmd.Context(), args[0])
 			} else {
-				err = a.withControl(&f, func(c client.API) (err error) {
+				err = a.withControl(&f, func(c control.API) (err error) {
 					told, err = c.Following(cmd.Context())
 					return err
 				})
@@ -95,7 +95,7 @@ func (a *app) followCommand(use, short string, args cobra.PositionalArgs, reques
 	cmd := &cobra.Command{
 		Use: use, Short: short, Args: args,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withControl(&f, func(c client.API) error {
+			return a.withControl(&f, func(c control.API) error {
 				told, err := c.Following(cmd.Context())
 				if err != nil {
 					return err
@@ -120,12 +120,12 @@ func (a *app) followCommand(use, short string, args cobra.PositionalArgs, reques
 }
 
 // changeFollower sends a request, and warns if it goes back to a model from before some users were removed.
-func (a *app) changeFollower(ctx context.Context, c client.API, was *proto.Follower, r *proto.FollowRequest) (*proto.Follower, error) {
+func (a *app) changeFollower(ctx context.Context, c control.API, was *proto.Follower, r *proto.FollowRequest) (*proto.Follower, error) {
 	warnings := map[uint64]string{} // by model, because the newest one may be deleted at once
 	for _, l := range was.GetLinks() {
 		if l.GetState() == "trained" && (r.GetBackTo() != 0 || len(r.GetLeaveOut()) > 0) {
 			earlier := checkpoint.Join(was.GetModels(), fmt.Sprintf("%06d", l.GetNumber()))
-			warnings[l.GetNumber()] = artifact.Revived(ctx, checkpoint.Join(was.GetModels(), was.GetNewest()), earlier)
+			warnings[l.GetNumber()] = trained.Revived(ctx, checkpoint.Join(was.GetModels(), was.GetNewest()), earlier)
 		}
 	}
 	is, err := c.Follow(ctx, r)
@@ -170,7 +170,7 @@ func followLine(f *proto.Follower) string {
 }
 
 // tellFollowed prints the summary of the cluster's follower, if it has one.
-func (a *app) tellFollowed(ctx context.Context, c client.API) {
+func (a *app) tellFollowed(ctx context.Context, c control.API) {
 	if f, err := c.Following(ctx); err == nil {
 		fmt.Fprintln(a.out, followLine(f))
 	}

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/training/draft"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/schema"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/spf13/cobra"
 )
 
@@ -34,7 +34,7 @@ func (f *guessFlags) addLabel(cmd *cobra.Command) {
 
 func (f *guessFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.positive, "positive-label", "", `the value of the first label that counts as positive, such as yes or "<30", or a condition such as ">= 4"`)
-	cmd.Flags().StringArrayVar(&f.types, "type", nil, "`COLUMN=TYPE` sets a column's type: "+strings.Join(draft.Types(), ", ")+" (repeatable)")
+	cmd.Flags().StringArrayVar(&f.types, "type", nil, "`COLUMN=TYPE` sets a column's type: "+strings.Join(schema.Types(), ", ")+" (repeatable)")
 	cmd.Flags().StringVar(&f.weight, "weight", "", "`COLUMN` of the sample weights; it does not become a feature")
 	cmd.Flags().StringVar(&f.group, "group", "", "`COLUMN` of the groups within which records are ranked, such as requests or users; a random holdout keeps them whole")
 	cmd.Flags().Func("clock", "`COLUMN` with the time of a record, or an empty text for none (default: found by its values)", func(name string) error {
@@ -45,7 +45,7 @@ func (f *guessFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.test, "test", nil, "files of the test split (default: held out of DATA)")
 	cmd.Flags().BoolVar(&f.events, "events", false, "the data are an event log, even if they have a label or a rating: write a job that recommends items")
 	cmd.Flags().StringArrayVar(&f.catalog, "catalog", nil, "`FILE` with one record for each item of an event log that may be recommended (repeatable; default: the items of the log)")
-	cmd.Flags().StringArrayVar(&f.columns, "column", nil, "`ROLE=COLUMN` names a column of an event log: "+strings.Join(draft.Roles(), ", ")+"; time= and action= say that there is none (repeatable; default: found by its name)")
+	cmd.Flags().StringArrayVar(&f.columns, "column", nil, "`ROLE=COLUMN` names a column of an event log: "+strings.Join(schema.Roles(), ", ")+"; time= and action= say that there is none (repeatable; default: found by its name)")
 	cmd.Flags().Func("label-delay", "`DAYS` after which a label is complete, or 0; younger records wait for a later update (default: found by the rate of the labels)", func(text string) error {
 		days, err := strconv.ParseFloat(text, 64)
 		if err != nil || !(days >= 0) {
@@ -74,8 +74,8 @@ func (f *guessFlags) labelSets() []string {
 var errGuessed = fault.Input(errors.New("flags of fathom init, such as --type, --group and a second --label, are for data files without --from: change this job with --set instead"))
 
 // options returns what the flags say, and nothing else.
-func (f *guessFlags) options() (o draft.Options, err error) {
-	o = draft.Options{Positive: f.positive, LabelDelay: f.delay, Columns: map[string]string{}}
+func (f *guessFlags) options() (o schema.Options, err error) {
+	o = schema.Options{Positive: f.positive, LabelDelay: f.delay, Columns: map[string]string{}}
 	o.Data = job.Data{Valid: f.valid, Test: f.test, Catalog: f.catalog, Weight: f.weight, Group: f.group}
 	if len(f.labels) > 0 {
 		o.Label, o.MoreLabels = f.labels[0], f.labels[1:]
@@ -87,8 +87,8 @@ func (f *guessFlags) options() (o draft.Options, err error) {
 	}
 	for _, flag := range f.columns {
 		role, name, _ := strings.Cut(flag, "=")
-		if !slices.Contains(draft.Roles(), role) {
-			return o, fault.Input(fmt.Errorf("--column %q is not ROLE=COLUMN with one of the roles %s", flag, strings.Join(draft.Roles(), ", ")))
+		if !slices.Contains(schema.Roles(), role) {
+			return o, fault.Input(fmt.Errorf("--column %q is not ROLE=COLUMN with one of the roles %s", flag, strings.Join(schema.Roles(), ", ")))
 		}
 		o.Columns[role] = name
 	}
@@ -101,8 +101,8 @@ func columnTypes(flags []string) (map[string]string, error) {
 	types := map[string]string{}
 	for _, flag := range flags {
 		at := strings.LastIndexByte(flag, '=')
-		if at < 0 || !slices.Contains(draft.Types(), flag[at+1:]) {
-			return nil, fault.Input(fmt.Errorf("--type %q is not COLUMN=TYPE with one of the types %s", flag, strings.Join(draft.Types(), ", ")))
+		if at < 0 || !slices.Contains(schema.Types(), flag[at+1:]) {
+			return nil, fault.Input(fmt.Errorf("--type %q is not COLUMN=TYPE with one of the types %s", flag, strings.Join(schema.Types(), ", ")))
 		}
 		column, kind := flag[:at], flag[at+1:]
 		if other, twice := types[column]; twice && other != kind {

@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/training/draft"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/schema"
 	"github.com/fathom-train/fathom/deploy/jobs"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 )
 
@@ -110,8 +110,8 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	o.Data.Root = "."
 	o.Data.Train = files
 	o.Named = slices.Concat(files, o.Data.Valid)
-	draft.FindSplits(&o.Data)
-	made, err := draft.Look(ctx, o)
+	schema.FindSplits(&o.Data)
+	made, err := schema.Look(ctx, o)
 	if err != nil {
 		return err
 	}

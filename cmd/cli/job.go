@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/deploy/kube/request"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func (a *app) newJob() *cobra.Command {
@@ -71,7 +71,7 @@ func (a *app) newJobExplain() *cobra.Command {
 			if serverCPU < 0 {
 				return fault.Input(fmt.Errorf("--server-cpu %d: must not be negative", serverCPU))
 			}
-			if err := launcher.CheckSize(size); err != nil {
+			if err := request.CheckSize(size); err != nil {
 				return err
 			}
 			j, given, err := a.loadGiven(args[0], sets)
@@ -84,7 +84,7 @@ func (a *app) newJobExplain() *cobra.Command {
 			if network {
 				return j.ExplainNetwork(a.out, size.Records)
 			}
-			if size, err = launcher.WithCores(j, size, cpu, serverCPU); err != nil {
+			if size, err = request.WithCores(j, size, cpu, serverCPU); err != nil {
 				return err
 			}
 			return j.ExplainFor(a.out, given, size)

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 )
 
 // A job with a model store has ended when the store has taken or refused its model, whichever command waits for it.
@@ -22,9 +22,9 @@ const (
 
 // awaitPublication returns the location of the model of a job that is done, or why it is not published. It keeps the job's status
 // up to date.
-func (a *app) awaitPublication(ctx context.Context, c client.API, done *proto.JobStatus, w *publishWatch) (model string, err error) {
+func (a *app) awaitPublication(ctx context.Context, c control.API, done *proto.JobStatus, w *publishWatch) (model string, err error) {
 	for {
-		s, err := c.Status(client.UnderWay(ctx), client.NameOf(done))
+		s, err := c.Status(control.UnderWay(ctx), control.NameOf(done))
 		if err != nil {
 			return "", err
 		}

@@ -8,10 +8,10 @@ import (
 	"io"
 	"os"
 
-	"github.com/fathom-train/fathom/cmd/internal/training/shortjob"
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/train/shortjob"
+	"github.com/fathom-train/fathom/deploy/jobfile"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // source reads a job that is trained once, without --from.
@@ -61,7 +61,7 @@ func (a *app) loadGiven(path string, sets []string) (*job.Job, job.Given, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	return train.ResolveJob(path, s.Text, s.Sets)
+	return jobfile.Resolve(path, s.Text, s.Sets)
 }
 
 // loadSubmitted is loadJob for a coordinator, whose file on Kubernetes is a resolved job. That omits settings that are zero or
@@ -76,7 +76,7 @@ func (a *app) loadSubmitted(path string, sets []string) (*job.Job, error) {
 	if j, err := job.FromJSON(text); err == nil && len(sets) == 0 && json.Compact(&compact, text) == nil && bytes.Equal(compact.Bytes(), j.JSON()) {
 		return j, nil
 	}
-	j, _, err := train.ResolveJob(path, text, sets)
+	j, _, err := jobfile.Resolve(path, text, sets)
 	return j, err
 }
 

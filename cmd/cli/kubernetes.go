@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/deploy/kube/launch"
 	"github.com/fathom-train/fathom/proto/fault"
 )
 

@@ -10,13 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/deploy/launch"
-	"github.com/fathom-train/fathom/deploy/manifest"
+	"github.com/fathom-train/fathom/cmd/internal/train"
+	"github.com/fathom-train/fathom/deploy/kube/launch"
+	"github.com/fathom-train/fathom/deploy/kube/manifest"
+	"github.com/fathom-train/fathom/deploy/kube/request"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 )
 
@@ -119,7 +119,7 @@ func (f *launchFlags) add(cmd *cobra.Command) {
 }
 
 // jobToLaunch checks the flags, and resolves the job.
-func (a *app) jobToLaunch(f *launchFlags) (*launcher.Job, error) {
+func (a *app) jobToLaunch(f *launchFlags) (*request.Job, error) {
 	if err := f.check(); err != nil {
 		return nil, err
 	}
@@ -196,7 +196,7 @@ func (a *app) launchLocal(ctx context.Context, j *job.Job) error {
 }
 
 // launch brings the job into the cluster and waits as long as was asked.
-func (a *app) launch(ctx context.Context, j *launcher.Job, f *launchFlags) error {
+func (a *app) launch(ctx context.Context, j *request.Job, f *launchFlags) error {
 	// What is wrong with the job or the flags is told before a cluster is asked.
 	rendered, err := j.Render(f.kube.target.Namespace)
 	if err != nil {
@@ -219,7 +219,7 @@ func (a *app) launch(ctx context.Context, j *launcher.Job, f *launchFlags) error
 	return kubeError(a.launchOn(ctx, c, j, f))
 }
 
-func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *launcher.Job, f *launchFlags) error {
+func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *request.Job, f *launchFlags) error {
 	name, changes := j.Metadata.Name, !f.diff && f.dryRun == ""
 	r, err := j.Prepare(ctx, c, launch.Request{Dial: a.dial, Force: f.force,
 		Watches: changes && (f.wait == waitDone || f.Launch.Follow), Removes: changes && f.remove})

@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/cmd/internal/show/follow"
+	"github.com/fathom-train/fathom/deploy/kube/launch"
+	"github.com/fathom-train/fathom/deploy/kube/request"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 )
 
 // addForPods is add for the commands that render pods. They publish any job, and their coordinators look --from up.
@@ -22,12 +22,12 @@ func (f *jobFlags) addForPods(cmd *cobra.Command) {
 // checkForPods refuses flags that are given without a usable value, as by a variable that is not set.
 func (f *jobFlags) checkForPods(cmd *cobra.Command) error {
 	if cmd.Flags().Changed("from") {
-		if err := launcher.InBucket(f.from, "--from needs the URL of a model in a bucket,"); err != nil {
+		if err := request.InBucket(f.from, "--from needs the URL of a model in a bucket,"); err != nil {
 			return err
 		}
 	}
 	if cmd.Flags().Changed("publish") && !f.follow {
-		return launcher.InBucket(f.publish, "--publish needs the URL of a bucket,")
+		return request.InBucket(f.publish, "--publish needs the URL of a bucket,")
 	}
 	return nil
 }
@@ -40,7 +40,7 @@ func (a *app) attendFollower(ctx context.Context, c *launch.Cluster, name string
 	waits := func(why error) {
 		fmt.Fprintf(a.err, "%s: no progress is shown until a coordinator leads: %s\n", name, errorText(why))
 	}
-	return c.Attend(ctx, name, a.dial, waits, func(ctx context.Context, control client.API) error {
+	return c.Attend(ctx, name, a.dial, waits, func(ctx context.Context, control control.API) error {
 		if !begun {
 			told, err := control.Follow(ctx, &proto.FollowRequest{Begin: f.what})
 			if err != nil {

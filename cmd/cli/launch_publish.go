@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/deploy/kube/launch"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/text"
 )
 
@@ -25,7 +25,7 @@ func (a *app) handOver(ctx context.Context, c *launch.Cluster, done *proto.JobSt
 	var model string
 	err := c.Attend(ctx, name, a.dial, func(why error) {
 		fmt.Fprintf(a.err, "%s: no coordinator answers: %s\n", name, errorText(why))
-	}, func(ctx context.Context, control client.API) (err error) {
+	}, func(ctx context.Context, control control.API) (err error) {
 		model, err = a.awaitPublication(ctx, control, done, &w)
 		return err
 	})

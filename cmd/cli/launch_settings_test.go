@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/deploy/manifest"
+	"github.com/fathom-train/fathom/deploy/kube/manifest"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestSettingsStandForFlags(t *testing.T) {

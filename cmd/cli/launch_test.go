@@ -17,11 +17,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report/jobtest"
-	"github.com/fathom-train/fathom/deploy/launch/launchtest"
+	"github.com/fathom-train/fathom/deploy/kube/launch/launchtest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/report/jobtest"
 )
 
 // kube runs command lines against a Kubernetes API server of the test, and a

@@ -10,12 +10,12 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/cmd/internal/show/progress"
+	"github.com/fathom-train/fathom/cmd/internal/train"
+	"github.com/fathom-train/fathom/deploy/kube/launch"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
@@ -56,7 +56,7 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 			return
 		}
 		fmt.Fprintf(a.err, "no progress is shown until a coordinator leads: %s\n", errorText(why))
-	}, func(ctx context.Context, control client.API) (err error) {
+	}, func(ctx context.Context, control control.API) (err error) {
 		p := progress.New(a.err, false, a.now)
 		defer p.Close()
 		done, err = train.Follow(ctx, control, name, p)

@@ -11,11 +11,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/report/jobtest"
-	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/deploy/kube/launch"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/worker/report/jobtest"
 )
 
 // quickstartStatus is that of the quickstart in a phase.
@@ -97,9 +97,9 @@ func timeOutOnceReady(launch func(...string) (int, string, string), flags ...str
 // Fault U03: no coordinator leads while a launched job is watched.
 func TestLaunchWaitsForACoordinatorThatLeads(t *testing.T) {
 	k := newKube(t)
-	launchWith := func(c client.API, flags ...string) (code int, out, errs string) {
+	launchWith := func(c control.API, flags ...string) (code int, out, errs string) {
 		a, stdout, stderr := newTestApp(t, k.control)
-		a.dial = func([]string, *identity.Source, ...grpc.DialOption) (client.API, error) { return c, nil }
+		a.dial = func([]string, *identity.Source, ...grpc.DialOption) (control.API, error) { return c, nil }
 		code = a.execute(append([]string{"launch", "../../deploy/jobs/quickstart.yaml", "--image", "registry.example/fathom:v1", "--kubeconfig", k.config}, flags...))
 		return code, stdout.String(), stderr.String()
 	}

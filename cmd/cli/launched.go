@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/report"
-	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/deploy/kube/launch"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 // clusterFlags let a command that talks to a coordinator find it in a Kubernetes
@@ -98,12 +98,12 @@ func (a *app) launchedStatus(ctx context.Context, f *controlFlags, job string) e
 		printWarnings(a.out, warnings)
 		fmt.Fprintln(a.out)
 	}
-	err = c.Reach(ctx, name, a.dial, func(control client.API) error {
-		s, err := control.Status(ctx, job)
+	err = c.Reach(ctx, name, a.dial, func(api control.API) error {
+		s, err := api.Status(ctx, job)
 		if err != nil {
 			return err
 		}
-		if state.Over() && !client.Ended(s.GetPhase()) {
+		if state.Over() && !control.Ended(s.GetPhase()) {
 			a.warnf("the workers' Job has ended, and job %s has not: fathom launch recreates it", s.GetJob())
 		}
 		if f.output == outputJSON {

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 func (a *app) newList() *cobra.Command {
@@ -19,7 +19,7 @@ func (a *app) newList() *cobra.Command {
 		Use:   "list",
 		Short: "List the jobs, the newest first",
 		Args:  cobra.NoArgs,
-	}, func(ctx context.Context, c client.API, o output, _ string) error {
+	}, func(ctx context.Context, c control.API, o output, _ string) error {
 		jobs, err := c.List(ctx)
 		if err != nil {
 			return err

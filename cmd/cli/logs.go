@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/logs"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/cmd/internal/show/logs"
+	"github.com/fathom-train/fathom/deploy/kube/launch"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 )
@@ -43,7 +43,7 @@ ones (ps, or ps/0), and prefixes each line with the name of its pod.`,
 			if workdir != "" {
 				return logs.File(cmd.Context(), a.out, logs.Path(workdir, name), follow)
 			}
-			return a.withIdentity(&f, func(c client.API, self *identity.Source) error {
+			return a.withIdentity(&f, func(c control.API, self *identity.Source) error {
 				return logs.Node(cmd.Context(), a.out, c, self, name, follow)
 			})
 		},

@@ -12,15 +12,15 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/runs"
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/show/runs"
+	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // Main runs the command line and exits.
@@ -34,7 +34,7 @@ func Main() {
 		interrupts:    interrupts,
 		dial:          dialControl,
 		startCluster:  train.StartLocal,
-		exportServers: artifact.FromServers,
+		exportServers: trained.FromServers,
 		runsDir:       runs.Dir,
 		now:           time.Now,
 		plugin:        isPlugin(os.Args[0]),
@@ -50,12 +50,12 @@ type app struct {
 	out, err   io.Writer
 	interrupts *interrupts
 	// dial connects to coordinators; a nil identity means plain text.
-	dial func(addrs []string, self *identity.Source, options ...grpc.DialOption) (client.API, error)
+	dial func(addrs []string, self *identity.Source, options ...grpc.DialOption) (control.API, error)
 	// startCluster starts the processes of a job on this machine, with their
 	// files in dir; restarted is told whenever one died and was started again.
 	startCluster func(ctx context.Context, j *job.Job, dir string, o train.Options, restarted func(process string, times int)) (train.Cluster, error)
 	// exportServers writes the model of a job that is done to a directory.
-	exportServers func(ctx context.Context, c client.API, self *identity.Source, s *proto.JobStatus, dir string, told func(share float64)) (*export.Manifest, error)
+	exportServers func(ctx context.Context, c control.API, self *identity.Source, s *proto.JobStatus, dir string, told func(share float64)) (*artifact.Manifest, error)
 	// runsDir is where runs are kept.
 	runsDir func() (string, error)
 	now     func() time.Time

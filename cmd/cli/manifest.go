@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
-	"github.com/fathom-train/fathom/cmd/internal/training/shortjob"
-	"github.com/fathom-train/fathom/deploy/manifest"
+	"github.com/fathom-train/fathom/cmd/internal/train/shortjob"
+	"github.com/fathom-train/fathom/deploy/kube/manifest"
+	"github.com/fathom-train/fathom/deploy/kube/request"
 	"github.com/fathom-train/fathom/proto/text"
 )
 
@@ -17,7 +17,7 @@ const gib = 1 << 30
 // manifestFlags say what the objects need besides the job.
 type manifestFlags struct {
 	source shortjob.Whole
-	launcher.Request
+	request.Request
 	job  jobFlags
 	site siteFlags
 }
@@ -25,7 +25,7 @@ type manifestFlags struct {
 func (f *manifestFlags) add(cmd *cobra.Command) {
 	f.job.addForPods(cmd)
 	flags, l := cmd.Flags(), &f.Launch
-	flags.StringVar(&l.Layout, "layout", launcher.LayoutCluster, "cluster, pod for one pod without volumes, or auto for one pod if the job is small and has --publish")
+	flags.StringVar(&l.Layout, "layout", request.LayoutCluster, "cluster, pod for one pod without volumes, or auto for one pod if the job is small and has --publish")
 	flags.StringVar(&l.Image, "image", "", "image of all containers, with a tag or digest")
 	flags.StringVar(&l.StorageClass, "storage-class", "", "storage class of the volumes (default the cluster's)")
 	flags.StringVar(&l.ServerStorage, "server-storage", "", "size of a server's volume: its logs and snapshots (default what --rows or the generated data need, at least 20Gi)")
@@ -46,7 +46,7 @@ func (f *manifestFlags) add(cmd *cobra.Command) {
 	flags.Int64Var(&l.Waiting, "waiting", 0, "expected number of values that min_count leaves without a row, to plan memory and volumes")
 	flags.Int64Var(&l.TrainRows, "train-rows", 0, "expected number of training records, with --follow of one file, to plan the coordinators (default five times --rows)")
 	flags.IntVar(&l.ServerMemory, "server-memory", 0, "memory of a server in GiB (default what --rows or the generated data need, and a fifth more)")
-	flags.StringArrayVar(&l.Pool, "pool", nil, "pool of servers with settings of their own, counted in spec.cluster.ps (repeatable): "+launcher.PoolUsage)
+	flags.StringArrayVar(&l.Pool, "pool", nil, "pool of servers with settings of their own, counted in spec.cluster.ps (repeatable): "+request.PoolUsage)
 	flags.IntVar(&l.WorkerMemory, "worker-memory", 0, "memory of a worker in GiB (default a limit of 4, of which a small model requests less)")
 	flags.IntVar(&l.CoordinatorMemory, "coordinator-memory", 0, "memory of a coordinator in GiB (default 0.5, or 1 if it publishes, and more for large evaluations)")
 	flags.IntVar(&l.CoordinatorScratch, "coordinator-scratch", 0, "temporary space of a coordinator in GiB, requested and enforced (default a request of what evaluations need)")
@@ -93,7 +93,7 @@ new name, and the coordinators delete the old one.`,
 				return a.printSecrets(j.Metadata.Name, namespace, j.Secrets(namespace))
 			}
 			r, err := j.Render(namespace)
-			if errors.Is(err, launcher.ErrNoCheckpointPlace) {
+			if errors.Is(err, request.ErrNoCheckpointPlace) {
 				// The printed objects may still be edited, as by Kustomize.
 				a.warnf("the job will not start as it is printed, because %v", err)
 			} else if err != nil {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/deploy/manifest"
+	"github.com/fathom-train/fathom/deploy/kube/manifest"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 )

@@ -7,13 +7,13 @@ import (
 	"io/fs"
 	"slices"
 
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // A final stage trains on the held-out splits. They can therefore judge only the model from before that stage, whose scores the
@@ -25,7 +25,7 @@ func hasLearned(j *job.Job, split string) bool {
 }
 
 // openMeasured opens the model at a location as it was before it trained on a split.
-func (a *app) openMeasured(ctx context.Context, location string, exported *artifact.Models, split string) (_ *artifact.Models, release func() error, err error) {
+func (a *app) openMeasured(ctx context.Context, location string, exported *trained.Models, split string) (_ *trained.Models, release func() error, err error) {
 	m, from := exported.Members[0], ""
 	if len(exported.Members) == 1 && !m.Manifest.Compact() && !slices.Contains(m.Job.Spec.Data.Seen, split) {
 		if from, err = measuredCheckpoint(ctx, location, m.Manifest.StateHash); err != nil {
@@ -36,13 +36,13 @@ func (a *app) openMeasured(ctx context.Context, location string, exported *artif
 		return nil, nil, fault.Input(fmt.Errorf("%s has trained on the %s split in a final stage, so its scores there would be too good, and no copy from before that is at hand: "+
 			"use --data with later records, or read the scores in the run's report", text.Line(location), split))
 	}
-	dir, remove, err := artifact.Scratch()
+	dir, remove, err := trained.Scratch()
 	if err != nil {
 		return nil, nil, err
 	}
-	var measured *artifact.Models
-	if _, err = artifact.FromCheckpoint(ctx, from, dir); err == nil {
-		measured, err = artifact.OpenLazily(ctx, dir)
+	var measured *trained.Models
+	if _, err = trained.FromCheckpoint(ctx, from, dir); err == nil {
+		measured, err = trained.OpenLazily(ctx, dir)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, remove())
@@ -67,26 +67,26 @@ func measuredCheckpoint(ctx context.Context, location, hash string) (string, err
 	if err != nil {
 		return "", err
 	}
-	r, err := artifact.Resolve(ctx, location)
+	r, err := trained.Resolve(ctx, location)
 	if err != nil {
 		return "", err
 	}
-	if above, name := checkpoint.Split(location, 1); r.Home == "" && name == artifact.ModelDir {
+	if above, name := checkpoint.Split(location, 1); r.Home == "" && name == trained.ModelDir {
 		r.Home = above
 	}
 	if r.Home == "" {
 		return "", nil
 	}
-	final, err := artifact.CheckpointOf(ctx, r.Home, hash)
+	final, err := trained.CheckpointOf(ctx, r.Home, hash)
 	if err != nil {
 		return "", err
 	}
 	if final != "" {
-		m, _, err := artifact.NewestCheckpoint(ctx, final)
+		m, _, err := trained.NewestCheckpoint(ctx, final)
 		if err != nil {
 			return "", err
 		}
-		return artifact.MeasuredCheckpoint(ctx, final, m)
+		return trained.MeasuredCheckpoint(ctx, final, m)
 	}
 	// The job has named another folder for its checkpoints.
 	result, err := report.Read(ctx, checkpoint.Join(r.Home, report.ResultFile))

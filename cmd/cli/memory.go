@@ -3,7 +3,7 @@ package cli
 import (
 	"errors"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 )
 
 func (a *app) newNode() *cobra.Command {
@@ -29,7 +29,7 @@ func (a *app) newDrain(undo bool) *cobra.Command {
 		Short: "Move all replicas off a parameter server while training continues",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withControl(&f, func(c client.API) error {
+			return a.withControl(&f, func(c control.API) error {
 				n, err := c.Drain(cmd.Context(), args[0], undo)
 				if wait && err == nil {
 					n, err = a.awaitDrained(cmd.Context(), c, n)
@@ -67,7 +67,7 @@ const drainPatience = 30 * time.Second
 
 // awaitDrained waits until a server holds no replicas, and says how many are left
 // whenever that changes.
-func (a *app) awaitDrained(ctx context.Context, c client.API, n *proto.NodeStatus) (*proto.NodeStatus, error) {
+func (a *app) awaitDrained(ctx context.Context, c control.API, n *proto.NodeStatus) (*proto.NodeStatus, error) {
 	name, last, since, told := n.GetNode(), uint32(0), a.now(), false
 	for n.GetReplicas() > 0 {
 		switch left := n.GetReplicas(); {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
 
@@ -19,7 +19,7 @@ func (a *app) newNodes() *cobra.Command {
 		Use:   "nodes",
 		Short: "List the coordinators, parameter servers and workers of a cluster",
 		Args:  cobra.NoArgs,
-	}, func(ctx context.Context, c client.API, o output, _ string) error {
+	}, func(ctx context.Context, c control.API, o output, _ string) error {
 		nodes, err := c.Nodes(ctx)
 		if err != nil {
 			return err

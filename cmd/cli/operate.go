@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/cmd/internal/show/live"
+	"github.com/fathom-train/fathom/deploy/kube/launch"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
@@ -70,7 +70,7 @@ that the job can continue elsewhere, too. --no-checkpoint leaves it out.`, cobra
 				return err
 			}
 			if !without {
-				err := c.Reach(ctx, job, a.dial, func(control client.API) error { return a.checkpointBefore(ctx, control) })
+				err := c.Reach(ctx, job, a.dial, func(control control.API) error { return a.checkpointBefore(ctx, control) })
 				if err != nil {
 					return fmt.Errorf("a checkpoint before the workers go (--no-checkpoint does without): %w", err)
 				}
@@ -87,7 +87,7 @@ that the job can continue elsewhere, too. --no-checkpoint leaves it out.`, cobra
 
 // checkpointBefore makes a checkpoint of the job that trains, if it has a place
 // for them.
-func (a *app) checkpointBefore(ctx context.Context, c client.API) error {
+func (a *app) checkpointBefore(ctx context.Context, c control.API) error {
 	job, location, err := launch.Checkpoint(ctx, c)
 	switch {
 	case err != nil || job == "":
@@ -132,7 +132,7 @@ disruption budgets are respected.`, cobra.ExactArgs(1),
 			if args[0] != "ps" {
 				return restart(func(context.Context) error { return nil })
 			}
-			return c.Reach(ctx, job, a.dial, func(control client.API) error {
+			return c.Reach(ctx, job, a.dial, func(control control.API) error {
 				return restart(func(ctx context.Context) error { return launch.ShardsServe(ctx, control) })
 			})
 		})
@@ -245,7 +245,7 @@ fathom's own commands need no forwarding: give them --on kubernetes.`, cobra.Max
 		func(ctx context.Context, c *launch.Cluster, job string, args []string) error {
 			pod := job + "-" + strings.ReplaceAll(optional(args), "/", "-")
 			if len(args) == 0 {
-				err := c.Reach(ctx, job, a.dial, func(control client.API) (err error) {
+				err := c.Reach(ctx, job, a.dial, func(control control.API) (err error) {
 					pod, err = launch.LeadingCoordinator(ctx, control)
 					return err
 				})

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/operator"
-	"github.com/fathom-train/fathom/cmd/internal/platform/operator/manager"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/deploy/kube/operator"
+	"github.com/fathom-train/fathom/deploy/kube/operator/manager"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func (a *app) newOperator() *cobra.Command {

@@ -25,8 +25,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
 )
 
@@ -118,7 +118,7 @@ type operatorSite struct {
 	stop                  func()
 	skipped               atomic.Int64 // nanoseconds by which the operator's clock is ahead
 
-	client.API
+	control.API
 	mu       sync.Mutex
 	job      *proto.JobStatus
 	followed string // the text of the job file
@@ -141,7 +141,7 @@ func (s *operatorSite) start(more ...string) {
 	args := strings.Fields(s.run(`kubectl get deployment fathom-operator -o jsonpath={..args[*]}`))
 	args = append(args, more...)
 	a, _, log := newTestApp(s.t, nil)
-	a.dial = func([]string, *identity.Source, ...grpc.DialOption) (client.API, error) { return s, nil }
+	a.dial = func([]string, *identity.Source, ...grpc.DialOption) (control.API, error) { return s, nil }
 	a.now = func() time.Time { return time.Now().Add(time.Duration(s.skipped.Load())) }
 	ended := make(chan int, 1)
 	go func() {

@@ -8,13 +8,13 @@ import (
 	"os"
 	"slices"
 
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 // checkOut refuses an --out that would replace one of the command's inputs, or a file of a model. d are the data that the
@@ -47,7 +47,7 @@ func (a *app) readsFrom(file os.FileInfo) bool {
 // inModel reports whether a file belongs to the artifact in its directory, if there is one.
 func inModel(ctx context.Context, path string) bool {
 	dir, name := checkpoint.Split(path, 1)
-	m, err := export.ManifestAt(ctx, dir)
+	m, err := artifact.ManifestAt(ctx, dir)
 	return err == nil && m.HasFile(name)
 }
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/report"
-	"github.com/fathom-train/fathom/coordinator/report/jobtest"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/cmd/internal/train"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/report/jobtest"
 )
 
 // plant writes a file, and returns a check that it is unchanged.
@@ -75,7 +75,7 @@ func TestAnOutputReplacesNoInput(t *testing.T) {
 	} {
 		run(line, input, exitInput)
 	}
-	run("predict --data days", filepath.Join(model, export.ManifestName), exitInput)
+	run("predict --data days", filepath.Join(model, artifact.ManifestName), exitInput)
 	for range 2 { // an earlier output may be replaced
 		run("predict --data days", filepath.Join(model, "scores.csv"), 0)
 	}

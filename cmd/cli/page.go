@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/process"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
-	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/cmd/internal/process"
+	"github.com/fathom-train/fathom/cmd/internal/show/live"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 )
@@ -56,7 +56,7 @@ The page is served until Ctrl-C, to this machine only, at an address that contai
 secret key. fathom run serves the same page for its own job.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withControl(&f, func(c client.API) (err error) {
+			return a.withControl(&f, func(c control.API) (err error) {
 				ctx, stop := context.WithCancel(cmd.Context())
 				defer stop()
 				board := live.NewBoard(a.now)
@@ -96,7 +96,7 @@ func (a *app) watcher(p *process.Process, coordinator string) func(context.Conte
 }
 
 // showFollower is servePage for a local follower. One that exits once it has caught up has a page only on request.
-func (a *app) showFollower(ctx context.Context, c client.API, dir string, f *runFlags) (stop func() error, err error) {
+func (a *app) showFollower(ctx context.Context, c control.API, dir string, f *runFlags) (stop func() error, err error) {
 	if f.page == noPage || f.page == "" && (f.once || f.output == outputJSON) {
 		return func() error { return nil }, nil
 	}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/shm"
+	"github.com/fathom-train/fathom/cmd/internal/process/shm"
 	"github.com/fathom-train/fathom/deploy/local"
 )
 

@@ -12,13 +12,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/predict"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // predictFlags are the flags of fathom predict.
@@ -145,7 +145,7 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 	if err := a.beginComputing(); err != nil {
 		return err
 	}
-	model, release, err := openKept(ctx, a.resident, artifact.OpenLazily, f.model)
+	model, release, err := openKept(ctx, a.resident, trained.OpenLazily, f.model)
 	if err != nil {
 		return err
 	}

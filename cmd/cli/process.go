@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/process"
+	"github.com/fathom-train/fathom/cmd/internal/process"
 	"github.com/fathom-train/fathom/proto/identity"
 )
 

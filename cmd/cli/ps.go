@@ -1,14 +1,18 @@
 package cli
 
 import (
+	"context"
 	"os"
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/process"
+	"github.com/fathom-train/fathom/cmd/internal/process"
+	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/finish"
 )
 
@@ -39,6 +43,7 @@ func (a *app) newPS() *cobra.Command {
 				cfg.Identity = p.Identity
 				cfg.MemoryLimit = memory.limit()
 				cfg.MetricsAddress, cfg.Errands = p.MetricsAddress, (&finish.Shelf{DataRoot: cfg.DataRoot}).Errand
+				cfg.ReadVectors, cfg.ReadShape = dataset.ReadVectors, readShape
 				cfg.ServerOptions = sharedMemory(p.Log).ServerOptions()
 				s, err := ps.New(cfg)
 				if err != nil {
@@ -60,4 +65,13 @@ func (a *app) newPS() *cobra.Command {
 	cmd.Flags().Var(&memory, "memory-limit", "memory limit for embedding rows and their snapshots: bytes, a share such as 40%, or none (default 80% of the machine's or the container's)")
 	mustRequire(cmd, "data-dir", "coordinator")
 	return cmd
+}
+
+// readShape reads a model that a budget's search has stored beside a checkpoint.
+func readShape(ctx context.Context, b checkpoint.Bucket, hash, cuts string) (*ps.Shape, error) {
+	s, err := frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: hash}.Shape(ctx, cuts)
+	if s == nil {
+		return nil, err
+	}
+	return &ps.Shape{Spec: s.Spec, Dense: s.Dense, Sources: s.Sources, Maps: s.Maps}, err
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/deploy/kube/launch"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 )
@@ -79,7 +79,7 @@ func (a *app) needsRecovery(ctx context.Context, c *launch.Cluster, job string) 
 		return nil
 	}
 	led := false
-	err = c.Reach(ctx, job, a.dial, func(control client.API) (err error) {
+	err = c.Reach(ctx, job, a.dial, func(control control.API) (err error) {
 		led, err = launch.ShardsLed(ctx, control)
 		return err
 	})

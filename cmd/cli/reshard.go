@@ -9,12 +9,12 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 func (a *app) newReshard() *cobra.Command {
@@ -37,7 +37,7 @@ next training step. With --follow, all later files are trained on the new shards
 				return fault.Input(fmt.Errorf("--shards %d: want 1 to %d", shards, job.ShardsMax))
 			}
 			f.cluster.prefer(optional(args))
-			return a.withControl(&f, func(c client.API) error {
+			return a.withControl(&f, func(c control.API) error {
 				s, err := askToReshard(cmd.Context(), c, optional(args), shards)
 				if err == nil && wait {
 					s, err = a.awaitResharding(cmd.Context(), c, s)
@@ -48,7 +48,7 @@ next training step. With --follow, all later files are trained on the new shards
 				if f.output == outputJSON {
 					return writeJSON(a.out, report.ReshardingOf(s))
 				}
-				if client.Ended(s.GetPhase()) && s.GetResharding().GetState() != proto.Resharding_STATE_DONE {
+				if control.Ended(s.GetPhase()) && s.GetResharding().GetState() != proto.Resharding_STATE_DONE {
 					_, err = fmt.Fprintf(a.out, "the next file will be trained on %d shards\n", s.GetResharding().GetTo())
 					return err
 				}
@@ -63,8 +63,8 @@ next training step. With --follow, all later files are trained on the new shards
 	return cmd
 }
 
-func askToReshard(ctx context.Context, c client.API, job string, shards int) (*proto.JobStatus, error) {
-	r, ok := c.(client.Resharder)
+func askToReshard(ctx context.Context, c control.API, job string, shards int) (*proto.JobStatus, error) {
+	r, ok := c.(control.Resharder)
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}
@@ -76,15 +76,15 @@ func askToReshard(ctx context.Context, c client.API, job string, shards int) (*p
 }
 
 // awaitResharding returns the status of a job once its resharding is done, or is left to the job of the next file.
-func (a *app) awaitResharding(ctx context.Context, c client.API, s *proto.JobStatus) (*proto.JobStatus, error) {
+func (a *app) awaitResharding(ctx context.Context, c control.API, s *proto.JobStatus) (*proto.JobStatus, error) {
 	to, told := s.GetResharding().GetTo(), false
 	over := errors.New("the resharding is over")
-	err := c.Watch(ctx, client.NameOf(s), func(now *proto.JobStatus) error {
+	err := c.Watch(ctx, control.NameOf(s), func(now *proto.JobStatus) error {
 		s = now
 		if r := s.GetResharding(); r.GetTo() != to || r.GetState() == proto.Resharding_STATE_DONE || r.GetState() == proto.Resharding_STATE_FAILED {
 			return over
 		}
-		if !told && !client.Ended(s.GetPhase()) {
+		if !told && !control.Ended(s.GetPhase()) {
 			told = true
 			fmt.Fprintln(a.err, text.Line(s.GetDetail()))
 		}

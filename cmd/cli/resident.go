@@ -16,10 +16,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
+	"github.com/fathom-train/fathom/cmd/internal/predict"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // newResident is for the Python package, which scores small tables without starting a process or loading the model again.
@@ -44,7 +44,7 @@ func (a *app) reside(ctx context.Context) (err error) {
 	floor := make([]byte, 32<<20) // never written; it keeps the garbage collector from running at every command
 	defer runtime.KeepAlive(floor)
 	var messages strings.Builder
-	inner := &app{in: strings.NewReader(""), out: &messages, err: &messages, resident: &resident{models: map[string]io.Closer{}, few: map[*artifact.Models]*predict.Few{}}}
+	inner := &app{in: strings.NewReader(""), out: &messages, err: &messages, resident: &resident{models: map[string]io.Closer{}, few: map[*trained.Models]*predict.Few{}}}
 	defer func() {
 		for _, m := range inner.resident.models {
 			err = errors.Join(err, m.Close())
@@ -85,7 +85,7 @@ type resident struct {
 	scorer *predict.Predictions // of the last prediction
 	// catalog identifies the model and the file of the catalog that was loaded last.
 	catalog string
-	few     map[*artifact.Models]*predict.Few
+	few     map[*trained.Models]*predict.Few
 }
 
 // fewAnswer is that of a command that has succeeded. It has no scores if the records need the command predict.
@@ -107,7 +107,7 @@ func (r *resident) scoreFew(ctx context.Context, line []byte) fewAnswer {
 	if err := in.Decode(&asked); err != nil || asked.Records < 1 {
 		return fewAnswer{}
 	}
-	model, _, err := openKept(ctx, r, artifact.OpenLazily, asked.Model)
+	model, _, err := openKept(ctx, r, trained.OpenLazily, asked.Model)
 	if err == nil && r.few[model] == nil {
 		r.few[model], err = predict.NewFew(model)
 	}

@@ -7,14 +7,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/quantize"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/analysis/budget"
-	"github.com/fathom-train/fathom/worker/analysis/probe"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/budget"
+	"github.com/fathom-train/fathom/worker/budget/quantize"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
+	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
 // roundFlags are those of fathom export that round the embeddings.
@@ -59,11 +59,11 @@ func (f *roundFlags) chosen(c changesFlags, onnx bool) (bool, error) {
 }
 
 // exportRounded writes the model of an artifact, or the one that whole writes, in other precisions.
-func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, model string, to artifact.Destination, none bool, whole func(dir string) (*export.Manifest, error)) error {
+func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, model string, to trained.Destination, none bool, whole func(dir string) (*artifact.Manifest, error)) error {
 	if model != "" && !none {
 		return fault.Input(errors.New("give one of a job, --checkpoint and --model"))
 	}
-	return a.withModel(ctx, model, to.Dir, whole, func(from *export.Artifact, j *job.Job) error {
+	return a.withModel(ctx, model, to.Dir, whole, func(from *artifact.Artifact, j *job.Job) error {
 		forms, bits, err := a.forms(ctx, f, from, j)
 		if err != nil {
 			return err
@@ -73,10 +73,10 @@ func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, m
 			err = bits.Check(ctx, to.Dir)
 		}
 		if err == nil {
-			err = to.Deliver(ctx, export.ManifestName)
+			err = to.Deliver(ctx, artifact.ManifestName)
 		}
 		switch {
-		case errors.Is(err, export.ErrExists):
+		case errors.Is(err, artifact.ErrExists):
 			return fault.Input(err)
 		case err != nil:
 			return err
@@ -93,15 +93,15 @@ func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, m
 }
 
 // shrink writes a trained model within a serving budget.
-func (a *app) shrink(ctx context.Context, model, dir string, o budget.Options) (*export.Manifest, error) {
-	if r, err := artifact.Resolve(ctx, model); err == nil && r.Single != r.Model { // Shrink reports an error
+func (a *app) shrink(ctx context.Context, model, dir string, o budget.Options) (*artifact.Manifest, error) {
+	if r, err := trained.Resolve(ctx, model); err == nil && r.Single != r.Model { // Shrink reports an error
 		a.warn("a budget is for a single model, so this uses the tuning's best trial and not its ensemble")
 	}
 	return budget.Shrink(ctx, model, dir, o)
 }
 
 // forms returns the storage forms that --precision names, or those chosen for --budget along with their report.
-func (a *app) forms(ctx context.Context, f *roundFlags, from *export.Artifact, j *job.Job) ([]quantize.Form, *quantize.Bits, error) {
+func (a *app) forms(ctx context.Context, f *roundFlags, from *artifact.Artifact, j *job.Job) ([]quantize.Form, *quantize.Bits, error) {
 	if f.budget != "" {
 		bits, err := a.chooseBits(ctx, f, from, j)
 		if err != nil {
@@ -117,7 +117,7 @@ func (a *app) forms(ctx context.Context, f *roundFlags, from *export.Artifact, j
 }
 
 // chooseBits spends the budget.
-func (a *app) chooseBits(ctx context.Context, f *roundFlags, from *export.Artifact, j *job.Job) (*quantize.Bits, error) {
+func (a *app) chooseBits(ctx context.Context, f *roundFlags, from *artifact.Artifact, j *job.Job) (*quantize.Bits, error) {
 	if err := a.beginComputing(); err != nil {
 		return nil, err
 	}

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/quantize"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/budget/quantize"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // TestATrainedModelIsRounded: to fewer bits, of all fields or of one, without data. It is another model,
@@ -20,7 +20,7 @@ func TestATrainedModelIsRounded(t *testing.T) {
 	t.Parallel()
 	model := exported(t, "spec.embedding.tables=per_field")
 	full := predictJSON(t, "--model", model, "--split", "test")
-	from, err := export.ReadManifest(model)
+	from, err := artifact.ReadManifest(model)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func TestATrainedModelIsRounded(t *testing.T) {
 	if code != exitDone {
 		t.Fatal(errs)
 	}
-	m, err := export.ReadManifest(out)
+	m, err := artifact.ReadManifest(out)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,12 +98,12 @@ func TestABudgetChoosesTheForms(t *testing.T) {
 
 // embeddingBytes counts what the embeddings of an artifact take, and the scales that their rows share.
 func embeddingBytes(t *testing.T, dir string) (bytes, scales int64) {
-	m, err := export.ReadManifest(dir)
+	m, err := artifact.ReadManifest(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, table := range m.Tables {
-		if _, width := artifact.VectorIn(table.Schema); width > 0 {
+		if _, width := trained.VectorIn(table.Schema); width > 0 {
 			_, digits, _ := strings.Cut(m.PrecisionOf(i), ":")
 			bytes, scales = bytes+table.Bytes-4*table.Rows*int64(table.Schema.Width()-width), scales+int64(len(digits)/2)
 		}

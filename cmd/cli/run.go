@@ -12,22 +12,23 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/process"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/profile"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/tensorboard"
-	"github.com/fathom-train/fathom/cmd/internal/training/hashes"
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/cmd/internal/process"
+	"github.com/fathom-train/fathom/cmd/internal/show/live"
+	"github.com/fathom-train/fathom/cmd/internal/show/profile"
+	"github.com/fathom-train/fathom/cmd/internal/show/progress"
+	"github.com/fathom-train/fathom/cmd/internal/show/tensorboard"
+	"github.com/fathom-train/fathom/cmd/internal/train"
+	"github.com/fathom-train/fathom/cmd/internal/train/hashes"
+	"github.com/fathom-train/fathom/deploy/jobfile"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/finish"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // runFlags are the flags of fathom run.
@@ -139,7 +140,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if err != nil {
 				return err
 			}
-			j, given, err := train.ResolveJob(args[0], source.Text, source.Sets)
+			j, given, err := jobfile.Resolve(args[0], source.Text, source.Sets)
 			if err != nil {
 				return err
 			}
@@ -152,7 +153,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if notice := j.Coupled(given); notice != "" {
 				a.warnf("%s: %s", j.Metadata.Name, notice)
 			}
-			if train.OneServer(j, given) && f.verbose {
+			if jobfile.OneServer(j, given) && f.verbose {
 				a.tellRun(&f, "%s: one parameter server, because copies on the same disk protect nothing; --replicas 3 makes three", j.Metadata.Name)
 			}
 			if train.OneWorker(j, given) && f.verbose {
@@ -164,7 +165,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 					return fault.Input(errors.New("--restore begins with one model: give one seed"))
 				}
 				var m *checkpoint.Manifest
-				if m, f.restore, err = artifact.NewestCheckpoint(cmd.Context(), f.restore); err != nil {
+				if m, f.restore, err = trained.NewestCheckpoint(cmd.Context(), f.restore); err != nil {
 					return err
 				}
 				if err := train.KeepRules(j, given, m); err != nil {
@@ -274,7 +275,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	}
 	var models []*finish.Model
 	var times *report.Profile
-	cpu, err := a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) (err error) {
+	cpu, err := a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control control.API) (err error) {
 		if a.tellsRoutine(f) {
 			tell("%s: for fathom nodes, status and logs:\n  export %s", j.Metadata.Name, environment(c))
 		}
@@ -405,7 +406,7 @@ const localPatience = 2 * time.Minute
 
 // onLocalCluster calls do with a cluster in dir, stops that, and returns its CPU seconds by role. The context of do ends if the cluster fails.
 func (a *app) onLocalCluster(ctx context.Context, j *job.Job, dir string, o train.Options, restarted func(string, int),
-	do func(context.Context, train.Cluster, client.API) error) (map[string]float64, error) {
+	do func(context.Context, train.Cluster, control.API) error) (map[string]float64, error) {
 	c, err := a.startCluster(ctx, j, dir, o, restarted)
 	if err != nil {
 		return nil, fmt.Errorf("start the cluster: %w", err)
@@ -419,12 +420,12 @@ func (a *app) onLocalCluster(ctx context.Context, j *job.Job, dir string, o trai
 		case <-up.Done():
 		}
 	}()
-	control, err := a.dial(c.Coordinators(), c.Identity())
+	api, err := a.dial(c.Coordinators(), c.Identity())
 	if err == nil {
-		if own, ok := control.(*client.Control); ok {
+		if own, ok := api.(*control.Control); ok {
 			own.SetPatience(localPatience)
 		}
-		err = errors.Join(do(up, c, control), control.Close())
+		err = errors.Join(do(up, c, api), api.Close())
 	}
 	if err != nil && up.Err() != nil {
 		err = context.Cause(up)

@@ -9,14 +9,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/cmd/internal/training/shortjob"
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/show/follow"
+	"github.com/fathom-train/fathom/cmd/internal/show/progress"
+	"github.com/fathom-train/fathom/cmd/internal/train"
+	"github.com/fathom-train/fathom/cmd/internal/train/shortjob"
+	"github.com/fathom-train/fathom/deploy/jobfile"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 )
 
@@ -29,7 +30,7 @@ func (f *jobFlags) request(path string, text []byte, sets []string, models strin
 // local, and so gets the default number of servers of fathom run.
 func (f *jobFlags) followJob(path string, s shortjob.Whole, here bool) (*proto.FollowJob, *job.Job, error) {
 	what := f.request(path, s.Text, s.Sets, f.publish)
-	j, err := train.ResolveFollowed(what, here)
+	j, err := jobfile.ResolveFollowed(what, here)
 	return what, j, err
 }
 
@@ -78,7 +79,7 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	a.fitMemory(j, f, true)
 	p := progress.New(a.err, true, a.now) // the lines of the events are enough
 	defer p.Close()
-	_, err = a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) (err error) {
+	_, err = a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control control.API) (err error) {
 		if !f.brief() {
 			tell("%s: for fathom follow, status and logs:\n  export %s", j.Metadata.Name, environment(c))
 		}
@@ -206,12 +207,12 @@ func (a *app) tellEdited(f *runFlags, file, what string) error {
 const followPause = time.Second
 
 // tellEvents prints the follower's events that have not been printed yet, and then each new one.
-func (a *app) tellEvents(ctx context.Context, c client.API, events *follow.Events, o output) error {
+func (a *app) tellEvents(ctx context.Context, c control.API, events *follow.Events, o output) error {
 	return a.tellEventsUntil(ctx, c, events, o, func(*proto.Follower) (bool, error) { return false, nil })
 }
 
 // tellEventsUntil is tellEvents, and ends when a function of the follower's state says so or fails.
-func (a *app) tellEventsUntil(ctx context.Context, c client.API, events *follow.Events, o output, ends func(*proto.Follower) (bool, error)) error {
+func (a *app) tellEventsUntil(ctx context.Context, c control.API, events *follow.Events, o output, ends func(*proto.Follower) (bool, error)) error {
 	for {
 		f, err := c.Following(ctx)
 		if isNotFound(err) {

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/show/follow"
+	"github.com/fathom-train/fathom/cmd/internal/show/progress"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -41,7 +41,7 @@ type caughtUpEvent struct {
 func (f *runFlags) brief() bool { return f.once && !f.verbose }
 
 // catchUp prints the events of a follower until it has caught up, or until its trouble has lasted too long.
-func (a *app) catchUp(ctx context.Context, c client.API, j *job.Job, dir string, o output) error {
+func (a *app) catchUp(ctx context.Context, c control.API, j *job.Job, dir string, o output) error {
 	patience := min(troublePatience, j.Spec.Cluster.OutageLimit())
 	untroubled := a.now()
 	return a.tellEventsUntil(ctx, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
@@ -56,7 +56,7 @@ func (a *app) catchUp(ctx context.Context, c client.API, j *job.Job, dir string,
 		if err != nil && !isNotFound(err) {
 			return false, err
 		}
-		if err == nil && !client.Ended(newest.GetPhase()) { // it has a deadline of its own
+		if err == nil && !control.Ended(newest.GetPhase()) { // it has a deadline of its own
 			untroubled = a.now()
 		}
 		if a.now().Sub(untroubled) > patience {

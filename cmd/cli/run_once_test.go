@@ -10,14 +10,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // troubledFollower is a cluster whose follower cannot go on, and whose newest job trains until some time.
 type troubledFollower struct {
-	client.API
+	control.API
 	trainsUntil time.Time
 }
 

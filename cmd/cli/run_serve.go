@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/intake"
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/serve"
+	"github.com/fathom-train/fathom/cmd/internal/serve/intake"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -40,7 +40,7 @@ func setsForServing(j *job.Job, dir string) ([]string, error) {
 }
 
 // serveFollowed waits for the first model, and serves until ctx ends.
-func (a *app) serveFollowed(ctx context.Context, c client.API, j *job.Job, dir string, f *runFlags) error {
+func (a *app) serveFollowed(ctx context.Context, c control.API, j *job.Job, dir string, f *runFlags) error {
 	followed, err := c.Following(ctx)
 	for err == nil && followed.GetNewest() == "" {
 		if err = pause(ctx, followPause); err == nil {
@@ -69,7 +69,7 @@ func (a *app) serveFollowed(ctx context.Context, c client.API, j *job.Job, dir s
 }
 
 // whileServing calls tell beside serveFollowed. Each ends the other.
-func (a *app) whileServing(ctx context.Context, c client.API, j *job.Job, dir string, f *runFlags, tell func(context.Context) error) error {
+func (a *app) whileServing(ctx context.Context, c control.API, j *job.Job, dir string, f *runFlags, tell func(context.Context) error) error {
 	if f.serve == "" {
 		return tell(ctx)
 	}

@@ -5,18 +5,18 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/caughtup"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/cmd/internal/show/follow"
+	"github.com/fathom-train/fathom/coordinator/follower/caughtup"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 // standingPatience bounds the write of a follower's standing.
 const standingPatience = time.Minute
 
 // keepFollowing prints the events of a local follower, and stores its standing whenever that changes.
-func (a *app) keepFollowing(ctx context.Context, c client.API, dir string, o output) error {
+func (a *app) keepFollowing(ctx context.Context, c control.API, dir string, o output) error {
 	var kept caughtup.Standing
 	return a.tellEventsUntil(ctx, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
 		if f.GetCaughtUp() != nil && (kept.Of != f.GetNewest() || kept.Stuck != f.GetCaughtUp().GetStuckCount()) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 func TestTheNewestDayIsPublishedAndNotInTheFuture(t *testing.T) {

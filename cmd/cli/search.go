@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 func (a *app) newSearch() *cobra.Command {
@@ -43,10 +43,10 @@ cluster of records and the dimensions that the cluster uses.`,
 }
 
 func (a *app) explainSearch(ctx context.Context, path string) error {
-	if w, err := artifact.Resolve(ctx, path); w.Pointer == nil && w.Home != "" {
+	if w, err := trained.Resolve(ctx, path); w.Pointer == nil && w.Home != "" {
 		path = checkpoint.Join(w.Home, report.ResultFile)
 	} else if err == nil { // else it names the file, or reading it says what is wrong
-		if path, err = export.Locate(ctx, w.Single); err != nil {
+		if path, err = artifact.Locate(ctx, w.Single); err != nil {
 			return fault.Input(err)
 		}
 		path = checkpoint.Join(path, report.ResultFile)

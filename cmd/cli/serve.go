@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/intake"
-	"github.com/fathom-train/fathom/cmd/internal/inference/scheduling"
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve"
-	"github.com/fathom-train/fathom/cmd/internal/platform/process"
+	"github.com/fathom-train/fathom/cmd/internal/process"
+	"github.com/fathom-train/fathom/cmd/internal/process/scheduling"
+	"github.com/fathom-train/fathom/cmd/internal/serve"
+	"github.com/fathom-train/fathom/cmd/internal/serve/intake"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve"
+	"github.com/fathom-train/fathom/cmd/internal/serve"
 )
 
 // TestLoggedRequestsAreData: predict reads the values in the files as the server read those in the

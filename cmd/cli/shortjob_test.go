@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/deploy/jobfile"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 var repin = flag.Bool("repin", false, "rewrite the pinned digests")
@@ -56,7 +56,7 @@ func (p *pinned) run(t *testing.T, label, path string, text []byte, sets []strin
 	s, err := a.sourceFor(path, f.settings(), f)
 	var j *job.Job
 	if err == nil {
-		j, _, err = train.ResolveJob(path, s.Text, s.Sets)
+		j, _, err = jobfile.Resolve(path, s.Text, s.Sets)
 	}
 	p.add(label, j, err)
 	if err != nil {
@@ -97,7 +97,7 @@ func pinnedCases(t *testing.T) (all []pinnedCase) {
 	for _, path := range examples {
 		all = append(all, pinnedCase{name: filepath.Base(path), text: read(path)})
 	}
-	const kinds = "../../coordinator/job/testdata/next/"
+	const kinds = "../../proto/job/testdata/next/"
 	lines := strings.Split(strings.TrimSpace(string(read(kinds+"cases.txt"))), "\n")
 	for _, line := range lines[1:] {
 		words := strings.Split(line, "; ")

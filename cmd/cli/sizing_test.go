@@ -11,9 +11,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/placement"
-	"github.com/fathom-train/fathom/deploy/manifest"
+	"github.com/fathom-train/fathom/deploy/kube/manifest"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // requested adds up the CPUs and GiB that the pods of the quickstart request.

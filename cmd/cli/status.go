@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/cmd/internal/show/progress"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 func (a *app) newStatus() *cobra.Command {
@@ -26,7 +26,7 @@ func (a *app) newStatus() *cobra.Command {
 			} else if on {
 				return a.launchedStatus(cmd.Context(), &f, optional(args))
 			}
-			return a.withControl(&f, func(c client.API) error {
+			return a.withControl(&f, func(c control.API) error {
 				s, err := c.Status(cmd.Context(), optional(args))
 				if err != nil {
 					return err

@@ -8,7 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 func (a *app) newStore() *cobra.Command {
@@ -27,28 +27,28 @@ store follows within seconds. Each prints the versions afterwards. See docs/serv
 --from. A follower that publishes to the store sets the version's files aside and
 continues from its earlier model. Repeat the command to go further back. In scripts
 that may retry, name VERSION: withdrawing it twice changes nothing.`,
-			func(ctx context.Context, s artifact.Store, args []string) error { return s.Back(ctx, optional(args)) }),
+			func(ctx context.Context, s trained.Store, args []string) error { return s.Back(ctx, optional(args)) }),
 		a.storeCommand("restore STORE VERSION", cobra.ExactArgs(2), "Undo the withdrawal of a version",
 			"The version becomes the current one again, unless a later one is.",
-			func(ctx context.Context, s artifact.Store, args []string) error { return s.Restore(ctx, args[0]) }),
+			func(ctx context.Context, s trained.Store, args []string) error { return s.Restore(ctx, args[0]) }),
 		a.storeCommand("label STORE LABEL VERSION", cobra.ExactArgs(3), "Put a label, such as stable or canary, on a version",
 			`Servers keep every labelled version loaded, and requests can select it by the label.
 Wherever a model is expected, STORE/LABEL stands for that version. --keep-models never
 deletes it. If the label is on another version, it moves.`,
-			func(ctx context.Context, s artifact.Store, args []string) error {
+			func(ctx context.Context, s trained.Store, args []string) error {
 				return s.Label(ctx, args[0], args[1])
 			}),
 		a.storeCommand("unlabel STORE LABEL", cobra.ExactArgs(2), "Remove a label", "",
-			func(ctx context.Context, s artifact.Store, args []string) error { return s.Unlabel(ctx, args[0]) }),
+			func(ctx context.Context, s trained.Store, args []string) error { return s.Unlabel(ctx, args[0]) }),
 	)
 }
 
 // storeCommand makes a command that changes the store in its first argument, unless change is nil, and lists its versions.
-func (a *app) storeCommand(use string, args cobra.PositionalArgs, short, more string, change func(context.Context, artifact.Store, []string) error) *cobra.Command {
+func (a *app) storeCommand(use string, args cobra.PositionalArgs, short, more string, change func(context.Context, trained.Store, []string) error) *cobra.Command {
 	var o output
 	cmd := &cobra.Command{Use: use, Short: short, Long: strings.TrimSpace(short + ".\n\n" + more), Args: args,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			s, err := artifact.OpenStore(cmd.Context(), args[0])
+			s, err := trained.OpenStore(cmd.Context(), args[0])
 			if err == nil && change != nil {
 				var warning string
 				warning, err = s.Changing(cmd.Context(), func() error { return change(cmd.Context(), s, args[1:]) })
@@ -68,7 +68,7 @@ func (a *app) storeCommand(use string, args cobra.PositionalArgs, short, more st
 	return cmd
 }
 
-func (a *app) tellVersions(o output, versions []artifact.Version) error {
+func (a *app) tellVersions(o output, versions []trained.Version) error {
 	if o == outputJSON {
 		return writeJSON(a.out, map[string]any{"versions": versions})
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 func TestStoreIsRolledBackAndLabelled(t *testing.T) {
@@ -25,7 +25,7 @@ func TestStoreIsRolledBackAndLabelled(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := export.SetNewest(t.Context(), store, "000004"); err != nil {
+	if err := artifact.SetNewest(t.Context(), store, "000004"); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Truncate(filepath.Join(store, "000002", "table-0000.arrow"), 100); err != nil {
@@ -51,12 +51,12 @@ func TestStoreIsRolledBackAndLabelled(t *testing.T) {
 			}
 			continue
 		}
-		var listed struct{ Versions []artifact.Version }
+		var listed struct{ Versions []trained.Version }
 		if err := json.Unmarshal([]byte(out), &listed); err != nil || len(listed.Versions) != 4 {
 			t.Fatalf("%s: %s%s", c.args, out, errs)
 		}
 		for _, v := range listed.Versions {
-			if n := artifact.VersionOf(v.Name); v.Current != (n == c.current) || (len(v.Labels) > 0) != (n == c.stable) {
+			if n := trained.VersionOf(v.Name); v.Current != (n == c.current) || (len(v.Labels) > 0) != (n == c.stable) {
 				t.Errorf("%s: %+v", c.args, v)
 			}
 		}
@@ -64,7 +64,7 @@ func TestStoreIsRolledBackAndLabelled(t *testing.T) {
 			if _, got, errs := command(t, nil, "predict", "--model", location, "--data", data); got != scores[want] || got == "" {
 				t.Errorf("%s: predict does not use version %s for %s: %s", c.args, want, location, errs)
 			}
-			if from, err := artifact.ResolveWarmStart(t.Context(), location); artifact.VersionOf(filepath.Base(from.Artifact)) != want || err != nil {
+			if from, err := trained.ResolveWarmStart(t.Context(), location); trained.VersionOf(filepath.Base(from.Artifact)) != want || err != nil {
 				t.Errorf("%s: --from %s is %s, %v", c.args, location, from, err)
 			}
 		}

@@ -8,11 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/cmd/internal/train"
+	"github.com/fathom-train/fathom/deploy/jobfile"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
@@ -41,15 +42,15 @@ func (a *app) newSubmit() *cobra.Command {
 				return err
 			}
 			a.tellGuesses(s.Guesses)
-			j, given, err := train.ResolveJob(args[0], s.Text, s.Sets)
+			j, given, err := jobfile.Resolve(args[0], s.Text, s.Sets)
 			if err != nil {
 				return err
 			}
 			if flags.publish != "" && len(j.PerSeed()) > 1 {
 				return fault.Input(errors.New("--publish takes one model, and spec.train.seeds trains several: give one seed"))
 			}
-			a.tellOf(j, train.ClusterNotices(j, given, true)) // a job without a place is refused
-			return a.withControl(&f, func(c client.API) error {
+			a.tellOf(j, jobfile.ClusterNotices(j, given, true)) // a job without a place is refused
+			return a.withControl(&f, func(c control.API) error {
 				for _, one := range j.PerSeed() {
 					if err := a.submit(cmd.Context(), c, train.OnStandingCluster(one, given), flags.publish, f.output); err != nil {
 						return err
@@ -81,7 +82,7 @@ func (a *app) submitFollowing(ctx context.Context, path string, sets []string, f
 	if err := s.KeepGuesses(ctx, what.GetModels()); err != nil {
 		return err
 	}
-	return a.withControl(f, func(c client.API) error {
+	return a.withControl(f, func(c control.API) error {
 		told, err := c.Follow(ctx, &proto.FollowRequest{Begin: what})
 		if err != nil {
 			return err
@@ -91,7 +92,7 @@ func (a *app) submitFollowing(ctx context.Context, path string, sets []string, f
 }
 
 // submit hands over one job and prints its name.
-func (a *app) submit(ctx context.Context, c client.API, j *job.Job, models string, o output) error {
+func (a *app) submit(ctx context.Context, c control.API, j *job.Job, models string, o output) error {
 	if models != "" && !bucket.IsURL(models) {
 		var err error
 		if models, err = filepath.Abs(models); err != nil {
@@ -110,9 +111,9 @@ func (a *app) submit(ctx context.Context, c client.API, j *job.Job, models strin
 }
 
 // enqueue submits a job whose model is to be kept, and prints the coordinator's warnings.
-func (a *app) enqueue(ctx context.Context, c client.API, request *proto.SubmitRequest) (name string, err error) {
+func (a *app) enqueue(ctx context.Context, c control.API, request *proto.SubmitRequest) (name string, err error) {
 	request.Keep = true
-	reply, err := client.Enqueue(ctx, c, request)
+	reply, err := control.Enqueue(ctx, c, request)
 	if err != nil {
 		return "", err
 	}

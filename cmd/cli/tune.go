@@ -12,21 +12,22 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/process"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/cmd/internal/training/tune"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/cmd/internal/process"
+	"github.com/fathom-train/fathom/cmd/internal/show/live"
+	"github.com/fathom-train/fathom/cmd/internal/train"
+	"github.com/fathom-train/fathom/cmd/internal/tune"
+	"github.com/fathom-train/fathom/deploy/jobfile"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // tuneFlags are the flags of fathom tune. Of those of run, it has the few that it sets.
@@ -92,8 +93,8 @@ func (f *tuneFlags) check(cmd *cobra.Command, args []string) error {
 		return fmt.Errorf("--time %v: want a positive duration, such as 10m", f.time)
 	case cmd.Flags().Changed("trials") && (f.trials < tune.TrialsMin || f.trials > tune.TrialsMax):
 		return fmt.Errorf("--trials %d: want %d to %d; the first three are the job itself, lr and fm", f.trials, tune.TrialsMin, tune.TrialsMax)
-	case f.members < 1 || f.members > export.MembersMax:
-		return fmt.Errorf("--ensemble %d: want 1 to %d", f.members, export.MembersMax)
+	case f.members < 1 || f.members > artifact.MembersMax:
+		return fmt.Errorf("--ensemble %d: want 1 to %d", f.members, artifact.MembersMax)
 	case !f.resume && len(args) == 0:
 		return errors.New("no job is named: fathom tune JOB.yaml")
 	case f.resume && (f.workdir == "" || len(args) > 0):
@@ -112,7 +113,7 @@ func (a *app) beginTuning(path string, f *tuneFlags) (*tune.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	j, _, err := train.ResolveJob(path, file.Text, file.Sets)
+	j, _, err := jobfile.Resolve(path, file.Text, file.Sets)
 	if err != nil {
 		return nil, err
 	}
@@ -217,7 +218,7 @@ func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error
 		t.OwnCheckpoints = near && j.Spec.Checkpoint.Dir == ""
 		return nil
 	}
-	train.OneServer(j, given)
+	jobfile.OneServer(j, given)
 	train.OneWorker(j, given)
 	train.FitMemory(j, ps.MachineMemory(), cmd.Flags().Changed("workers"))
 	c := j.Spec.Cluster
@@ -232,14 +233,14 @@ func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error
 
 // runTrials uses up the budget, and writes the result.
 func (a *app) runTrials(ctx context.Context, t *tune.Tuner, f *tuneFlags) (r *tune.Result, err error) {
-	run := func(ctx context.Context, c client.API, self *identity.Source) error {
+	run := func(ctx context.Context, c control.API, self *identity.Source) error {
 		defer t.View.Close()
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
 		go t.View.Board.WatchCluster(ctx, c)
 		t.OwnCheckpoints = t.OwnCheckpoints && !isSubmitter(self)
 		return t.Run(ctx, tune.Cluster{Control: c, Export: func(ctx context.Context, s *proto.JobStatus, dir string) error {
-			if t.Shared && !t.OwnCheckpoints && artifact.FinalCheckpoint(s) != "" { // a colleague's job may have the servers by now
+			if t.Shared && !t.OwnCheckpoints && trained.FinalCheckpoint(s) != "" { // a colleague's job may have the servers by now
 				return tune.ExportCheckpoint(ctx, s, dir)
 			}
 			_, err := a.exportServers(ctx, c, self, s, dir, func(float64) {})
@@ -250,7 +251,7 @@ func (a *app) runTrials(ctx context.Context, t *tune.Tuner, f *tuneFlags) (r *tu
 	switch {
 	case !t.Wanted():
 	case t.Shared:
-		err = a.withServers(&f.control, "", func(c client.API, self *identity.Source) error { return run(ctx, c, self) })
+		err = a.withServers(&f.control, "", func(c control.API, self *identity.Source) error { return run(ctx, c, self) })
 	default:
 		cpu, err = a.tuneLocally(ctx, t, f, run)
 	}
@@ -268,7 +269,7 @@ func (a *app) runTrials(ctx context.Context, t *tune.Tuner, f *tuneFlags) (r *tu
 }
 
 // tuneLocally calls run with a cluster in the working directory, and returns the CPU seconds by role.
-func (a *app) tuneLocally(ctx context.Context, t *tune.Tuner, f *tuneFlags, run func(context.Context, client.API, *identity.Source) error) (map[string]float64, error) {
+func (a *app) tuneLocally(ctx context.Context, t *tune.Tuner, f *tuneFlags, run func(context.Context, control.API, *identity.Source) error) (map[string]float64, error) {
 	if err := process.CheckOpenFiles(); err != nil {
 		return nil, err
 	}
@@ -277,7 +278,7 @@ func (a *app) tuneLocally(ctx context.Context, t *tune.Tuner, f *tuneFlags, run 
 		return nil, err
 	}
 	f.insecure = f.control.security.insecure
-	cpu, err := a.onLocalCluster(ctx, j, t.Dir, a.clusterOptions(j, &f.runFlags), t.View.Board.Restarted, func(ctx context.Context, c train.Cluster, control client.API) error {
+	cpu, err := a.onLocalCluster(ctx, j, t.Dir, a.clusterOptions(j, &f.runFlags), t.View.Board.Restarted, func(ctx context.Context, c train.Cluster, control control.API) error {
 		return run(ctx, control, c.Identity())
 	})
 	if exitCode(err) == exitFailed {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/licenses"
+	"github.com/fathom-train/fathom/cmd/internal/licenses"
 	"github.com/fathom-train/fathom/proto/version"
 )
 

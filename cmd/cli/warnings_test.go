@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 // eventTexts returns the texts of the events of one kind. It fails if a line is no JSON.

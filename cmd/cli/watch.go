@@ -7,14 +7,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/cmd/internal/show/progress"
+	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/worker/finish"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 func (a *app) newWatch() *cobra.Command {
@@ -28,7 +28,7 @@ the job succeeded, 64 if the job file or its data are wrong, 65 if the publishin
 holds its model back, and 1 if it failed or was cancelled. With -o json, progress goes
 to standard error as one JSON object per line, and the result goes to standard output.`,
 		Args: cobra.MaximumNArgs(1),
-	}, func(ctx context.Context, c client.API, o output, name string) error {
+	}, func(ctx context.Context, c control.API, o output, name string) error {
 		p := progress.New(a.err, o == outputJSON, a.now)
 		s, err := train.Follow(ctx, c, name, p)
 		p.Close()
@@ -44,7 +44,7 @@ to standard error as one JSON object per line, and the result goes to standard o
 }
 
 // watchPublication prints the result of a job that is done, once its store has taken or refused the model.
-func (a *app) watchPublication(ctx context.Context, c client.API, o output, s *proto.JobStatus) error {
+func (a *app) watchPublication(ctx context.Context, c control.API, o output, s *proto.JobStatus) error {
 	j, err := job.FromJSON(s.GetSpec())
 	if err != nil {
 		return err

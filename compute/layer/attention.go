@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -112,22 +112,22 @@ func (a *SelfAttention) Forward(p [][]float32, x []float32, n int, train bool, s
 }
 
 // Graph describes Forward, of x [n, Fields*In] to [n, Fields*Out].
-func (a *SelfAttention) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value {
+func (a *SelfAttention) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value {
 	x = g.Reshape(x, -1, a.Fields, a.In)
 	in, at := x, a.atNorm()
 	if a.Peri {
 		in = a.before.Graph(g, x, p[at+2], p[at+3])
 	}
-	heads := func(w graph.Value, order ...int) graph.Value { // of the dimensions sample, field, head and element
+	heads := func(w onnx.Value, order ...int) onnx.Value { // of the dimensions sample, field, head and element
 		y := g.Reshape(g.MatMulT(in, w), -1, a.Fields, a.Heads, a.Out/a.Heads)
-		return g.With("Transpose", graph.Attrs{"perm": order}, y)
+		return g.With("Transpose", onnx.Attrs{"perm": order}, y)
 	}
 	scores := g.Do("MatMul", heads(p[0], 0, 2, 1, 3), heads(p[1], 0, 2, 3, 1))
 	if a.Scale {
 		scores = g.Do("Mul", scores, g.Scalar(a.scale()))
 	}
-	y := g.Do("MatMul", g.With("Softmax", graph.Attrs{"axis": 3}, scores), heads(p[2], 0, 2, 1, 3))
-	y = g.Reshape(g.With("Transpose", graph.Attrs{"perm": []int{0, 2, 1, 3}}, y), -1, a.Fields, a.Out)
+	y := g.Do("MatMul", g.With("Softmax", onnx.Attrs{"axis": 3}, scores), heads(p[2], 0, 2, 1, 3))
+	y = g.Reshape(g.With("Transpose", onnx.Attrs{"perm": []int{0, 2, 1, 3}}, y), -1, a.Fields, a.Out)
 	if a.Peri {
 		y = a.norm.Graph(g, y, p[at], p[at+1])
 	}

@@ -2,7 +2,7 @@ package layer
 
 import (
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // UseBF16 makes the layers multiply with bfloat16 operands from now on.
@@ -27,7 +27,7 @@ func (l *Linear) multiply(transA, transB bool, m, n, k int, a []float32, lda int
 
 // roundBF16 rounds x to the 8 digits of a bfloat16 with Dekker's way to split a number,
 // which needs no runtime that knows the type.
-func roundBF16(g *graph.Graph, x graph.Value) graph.Value {
+func roundBF16(g *onnx.Graph, x onnx.Value) onnx.Value {
 	wide := g.Do("Mul", x, g.Scalar(1<<16+1))
 	return g.Do("Sub", wide, g.Do("Sub", wide, x))
 }

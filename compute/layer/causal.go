@@ -2,8 +2,8 @@ package layer
 
 import (
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // CausalAttention is multi-head attention in which every event sees itself and the earlier ones of its sample. It has no
@@ -48,14 +48,14 @@ func (l *CausalAttention) Forward(y, q, k, v []float32, spans Spans) {
 }
 
 // Graph describes Forward for so many events of each sample. The padding comes last, so no real event sees it.
-func (l *CausalAttention) Graph(g *graph.Graph, q, k, v graph.Value, events int) graph.Value {
+func (l *CausalAttention) Graph(g *onnx.Graph, q, k, v onnx.Value, events int) onnx.Value {
 	sees := make([]float32, events*events)
 	for i := range sees {
 		if i%events <= i/events {
 			sees[i] = 1
 		}
 	}
-	return attentionGraph(g, q, k, v, graph.Numbers(g, sees, events, events), events, events, l.Width, l.Heads)
+	return attentionGraph(g, q, k, v, onnx.Numbers(g, sees, events, events), events, events, l.Width, l.Heads)
 }
 
 // Backward overwrites dq, dk and dv, given dy.

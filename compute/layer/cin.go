@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // CIN is the compressed interaction network of xDeepFM (Lian et al. 2018)
@@ -90,19 +90,19 @@ func (c *CIN) Forward(p [][]float32, x []float32, n int) []float32 {
 }
 
 // Graph describes Forward.
-func (c *CIN) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value {
+func (c *CIN) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value {
 	// Dimensions come before fields, so that the weights are the right operand: ONNX Runtime cannot
 	// broadcast a left one over no records.
-	x = g.With("Transpose", graph.Attrs{"perm": []int{0, 2, 1}}, g.Reshape(x, -1, c.Fields, c.Dim))
+	x = g.With("Transpose", onnx.Attrs{"perm": []int{0, 2, 1}}, g.Reshape(x, -1, c.Fields, c.Dim))
 	field, h := g.Reshape(x, -1, c.Fields, 1), g.Reshape(x, -1, 1, c.Fields)
-	var sums []graph.Value
+	var sums []onnx.Value
 	for k, units := range c.Units {
 		products := g.Reshape(g.Do("Mul", field, h), -1, c.Fields*c.maps(k))
 		maps := g.Do("Add", g.MatMulT(products, p[2*k]), p[2*k+1])
 		sums = append(sums, g.Sum(g.Reshape(maps, -1, c.Dim, units), 1))
 		h = g.Reshape(maps, -1, 1, units)
 	}
-	return g.With("Concat", graph.Attrs{"axis": 1}, sums...)
+	return g.With("Concat", onnx.Attrs{"axis": 1}, sums...)
 }
 
 // block returns the number of rows (n, d) of the block of layer k that begins

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // The cross layers raise the degree of the interactions by one each. All of
@@ -63,7 +63,7 @@ func (c *CrossNet) Forward(p [][]float32, x []float32, n int) []float32 {
 }
 
 // Graph describes Forward.
-func (c *CrossNet) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value {
+func (c *CrossNet) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value {
 	in := x
 	for l := range c.Layers {
 		dot := (&Linear{In: c.Width, Out: 1}).Graph(g, in, p[2*l], "")
@@ -161,7 +161,7 @@ func (c *CrossNetV2) Forward(p [][]float32, x []float32, n int) []float32 {
 }
 
 // Graph describes Forward.
-func (c *CrossNetV2) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value {
+func (c *CrossNetV2) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value {
 	in := x
 	for l := range c.Layers {
 		z := (&Linear{In: c.Width, Out: c.Width, BF16: c.BF16}).Graph(g, in, p[2*l], p[2*l+1])

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -95,12 +95,12 @@ func (c *CrossMix) forward(k *mixCache, p [][]float32, gate, out, in []float32) 
 }
 
 // Graph describes Forward, with the experts in front of the samples.
-func (c *CrossMix) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value {
-	in, swap := x, graph.Attrs{"perm": []int{0, 2, 1}}
+func (c *CrossMix) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value {
+	in, swap := x, onnx.Attrs{"perm": []int{0, 2, 1}}
 	for l := range c.Layers {
 		q := p[4*l:]
-		gate := g.With("Softmax", graph.Attrs{"axis": 1}, g.MatMulT(in, p[4*c.Layers]))
-		gate = g.Reshape(g.With("Transpose", graph.Attrs{"perm": []int{1, 0}}, gate), c.Experts, -1, 1)
+		gate := g.With("Softmax", onnx.Attrs{"axis": 1}, g.MatMulT(in, p[4*c.Layers]))
+		gate = g.Reshape(g.With("Transpose", onnx.Attrs{"perm": []int{1, 0}}, gate), c.Experts, -1, 1)
 		low := g.Do("Tanh", g.Do("MatMul", in, q[1]))
 		mid := g.Do("Tanh", g.Do("MatMul", low, g.With("Transpose", swap, q[2])))
 		up := g.Do("MatMul", g.Do("Mul", mid, gate), g.With("Transpose", swap, q[0]))

@@ -3,8 +3,8 @@ package layer
 import (
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -56,9 +56,9 @@ func (d *Dice) Forward(p [][]float32, s []float32, train bool) []float32 {
 }
 
 // Graph describes Forward.
-func (d *Dice) Graph(g *graph.Graph, p []graph.Value, s graph.Value) graph.Value {
-	ones, zeros := graph.Numbers(g, slices.Repeat([]float32{1}, d.Width), d.Width), graph.Numbers(g, make([]float32, d.Width), d.Width)
-	open := g.Do("Sigmoid", g.With("BatchNormalization", graph.Attrs{"epsilon": float32(epsilon)}, s, ones, zeros, p[1], p[2]))
+func (d *Dice) Graph(g *onnx.Graph, p []onnx.Value, s onnx.Value) onnx.Value {
+	ones, zeros := onnx.Numbers(g, slices.Repeat([]float32{1}, d.Width), d.Width), onnx.Numbers(g, make([]float32, d.Width), d.Width)
+	open := g.Do("Sigmoid", g.With("BatchNormalization", onnx.Attrs{"epsilon": float32(epsilon)}, s, ones, zeros, p[1], p[2]))
 	return g.Do("Mul", s, g.Do("Add", p[0], g.Do("Mul", open, g.Do("Sub", ones, p[0]))))
 }
 

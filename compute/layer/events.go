@@ -1,8 +1,8 @@
 package layer
 
 import (
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // Spans says which rows of a matrix of events belong to each sample: those of sample i are Spans[i] to Spans[i+1], oldest
@@ -58,7 +58,7 @@ func AddOuter(x, weights, v []float32) {
 // In a graph, every sample has the same number of events. A mask [n, events] is 1 for the real ones, which come first.
 
 // MaskedSoftmax describes a Softmax over the real events, in the last dimension. Without any, all weights are 0.
-func MaskedSoftmax(g *graph.Graph, scores, mask graph.Value) graph.Value {
+func MaskedSoftmax(g *onnx.Graph, scores, mask onnx.Value) onnx.Value {
 	scores = g.Do("Where", g.Do("Greater", mask, g.Scalar(0)), scores, g.Scalar(closed))
-	return g.Do("Mul", g.With("Softmax", graph.Attrs{"axis": -1}, scores), mask)
+	return g.Do("Mul", g.With("Softmax", onnx.Attrs{"axis": -1}, scores), mask)
 }

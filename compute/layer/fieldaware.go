@@ -1,8 +1,8 @@
 package layer
 
 import (
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // FieldAware is the second-order term of a field-aware factorization machine:
@@ -42,7 +42,7 @@ func (l *FieldAware) Forward(y, x []float32) {
 }
 
 // Graph describes Forward.
-func (l *FieldAware) Graph(g *graph.Graph, x graph.Value) graph.Value {
+func (l *FieldAware) Graph(g *onnx.Graph, x onnx.Value) onnx.Value {
 	var own, other []int
 	first, second := pairs(l.Fields)
 	for k := range first {

@@ -2,8 +2,8 @@ package layer
 
 import (
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // Fusion is the interaction aggregation of FinalMLP (Mao et al. 2023): a
@@ -51,7 +51,7 @@ func (f *Fusion) Forward(p [][]float32, out, x, y []float32) {
 }
 
 // Graph describes Forward.
-func (f *Fusion) Graph(g *graph.Graph, p []graph.Value, x, y graph.Value) graph.Value {
+func (f *Fusion) Graph(g *onnx.Graph, p []onnx.Value, x, y onnx.Value) onnx.Value {
 	u, v := Linear{In: f.X, Out: 1}, Linear{In: f.Y, Out: 1}
 	heads := g.Reshape(x, -1, f.Heads, 1, f.X/f.Heads)
 	product := g.Reshape(g.Do("MatMul", heads, p[4]), -1, f.Y)

@@ -1,8 +1,8 @@
 package layer
 
 import (
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // Gate weighs the elements of its input by 2*sigmoid of an MLP over a context:
@@ -45,7 +45,7 @@ func (g *Gate) Forward(p [][]float32, x, context []float32, n int, train bool) [
 }
 
 // Graph describes Forward.
-func (g *Gate) Graph(to *graph.Graph, p []graph.Value, x, context graph.Value) graph.Value {
+func (g *Gate) Graph(to *onnx.Graph, p []onnx.Value, x, context onnx.Value) onnx.Value {
 	open := to.Do("Sigmoid", g.mlp.Graph(to, p, context))
 	return to.Do("Mul", to.Do("Mul", x, open), to.Scalar(2))
 }

@@ -3,7 +3,7 @@ package layer
 import (
 	"fmt"
 
-	"github.com/fathom-train/fathom/compute/graph"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // Body is a network without its last layer: a Tower, Residual or Routed.
@@ -11,7 +11,7 @@ type Body interface {
 	Params(prefix string) []Param
 	Forward(p [][]float32, x []float32, n int, train bool, stream uint64) []float32
 	Backward(p, dp [][]float32, dx, dy []float32, share float32)
-	Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value
+	Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value
 	Width() int
 	UseBF16()
 }
@@ -48,7 +48,7 @@ func (h *Headed) Forward(p [][]float32, y, x []float32, n int, train bool, strea
 }
 
 // Graph describes Forward.
-func (h *Headed) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value {
+func (h *Headed) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value {
 	return h.head.Graph(g, h.tower.Graph(g, p, x), p[h.at], p[h.at+1])
 }
 

@@ -2,8 +2,8 @@ package layer
 
 import (
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // Joined is a Linear with one output whose input is several matrices side by
@@ -43,8 +43,8 @@ func (j *Joined) Forward(y []float32, x [][]float32, w, b []float32) {
 }
 
 // Graph describes Forward.
-func (j *Joined) Graph(g *graph.Graph, x []graph.Value, w, b graph.Value) graph.Value {
-	all := g.With("Concat", graph.Attrs{"axis": 1}, x...)
+func (j *Joined) Graph(g *onnx.Graph, x []onnx.Value, w, b onnx.Value) onnx.Value {
+	all := g.With("Concat", onnx.Attrs{"axis": 1}, x...)
 	return (&Linear{In: j.In(), Out: 1}).Graph(g, all, w, b)
 }
 

@@ -1,8 +1,8 @@
 package layer
 
 import (
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -44,8 +44,8 @@ func (l *LayerNorm) forward(first int, y, x, gamma, beta []float32) {
 }
 
 // Graph describes Forward, also of rows in more than two dimensions.
-func (l *LayerNorm) Graph(g *graph.Graph, x, gamma, beta graph.Value) graph.Value {
-	return g.With("LayerNormalization", graph.Attrs{"epsilon": float32(epsilon)}, x, gamma, beta)
+func (l *LayerNorm) Graph(g *onnx.Graph, x, gamma, beta onnx.Value) onnx.Value {
+	return g.With("LayerNormalization", onnx.Attrs{"epsilon": float32(epsilon)}, x, gamma, beta)
 }
 
 // Backward overwrites dx [n, Width], dgamma and dbeta [Width], given dy

@@ -2,8 +2,8 @@ package layer
 
 import (
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // Linear is y = x W^T + b with W [Out, In] and b [Out], laid out as in PyTorch.
@@ -73,15 +73,15 @@ func (l *Linear) score(y, x []float32, n int, e gemm.Epilogue) {
 
 // Graph describes Forward, of x [n, In]; b may be empty. The same holds for the Graph of
 // every layer here: x and the result are what Forward has, p the tensors in the order of Params.
-func (l *Linear) Graph(g *graph.Graph, x, w, b graph.Value) graph.Value {
+func (l *Linear) Graph(g *onnx.Graph, x, w, b onnx.Value) onnx.Value {
 	if l.BF16 && l.Out > 1 {
 		x, w = roundBF16(g, x), roundBF16(g, w)
 	}
-	in := []graph.Value{x, w, b}
+	in := []onnx.Value{x, w, b}
 	if b == "" {
 		in = in[:2]
 	}
-	return g.With("Gemm", graph.Attrs{"transB": 1}, in...)
+	return g.With("Gemm", onnx.Attrs{"transB": 1}, in...)
 }
 
 // Backward overwrites dw [Out, In] = dy^T x, db [Out] = sum of dy over samples

@@ -2,8 +2,8 @@ package layer
 
 import (
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -83,7 +83,7 @@ func (l *AttentionPool) Forward(p [][]float32, x []float32, n int, train bool, s
 }
 
 // Graph describes Forward.
-func (l *AttentionPool) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value {
+func (l *AttentionPool) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value {
 	if l.Pairs() == 0 {
 		return g.Do("Mul", x, g.Scalar(0))
 	}
@@ -91,7 +91,7 @@ func (l *AttentionPool) Graph(g *graph.Graph, p []graph.Value, x graph.Value) gr
 	first, second := pairs(l.Fields)
 	products := g.Do("Mul", g.Pick(e, 1, first), g.Pick(e, 1, second))
 	hidden := g.Do("Relu", g.Do("Add", g.MatMulT(products, p[0]), p[1]))
-	weights := g.With("Softmax", graph.Attrs{"axis": 1}, g.MatMulT(hidden, p[2]))
+	weights := g.With("Softmax", onnx.Attrs{"axis": 1}, g.MatMulT(hidden, p[2]))
 	return g.Sum(g.Do("Mul", products, weights), 1)
 }
 

@@ -1,8 +1,8 @@
 package layer
 
 import (
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // PairProducts is the inner products of all pairs of fields, in the order
@@ -43,9 +43,9 @@ func (l *PairProducts) Forward(y []float32, stride int, x []float32, n int) {
 }
 
 // Graph describes Forward.
-func (l *PairProducts) Graph(g *graph.Graph, x graph.Value) graph.Value {
+func (l *PairProducts) Graph(g *onnx.Graph, x onnx.Value) onnx.Value {
 	e := g.Reshape(x, -1, l.Fields, l.Dim)
-	all := g.Do("MatMul", e, g.With("Transpose", graph.Attrs{"perm": []int{0, 2, 1}}, e))
+	all := g.Do("MatMul", e, g.With("Transpose", onnx.Attrs{"perm": []int{0, 2, 1}}, e))
 	first, second := pairs(l.Fields)
 	at := make([]int, len(first))
 	for i := range at {
@@ -113,7 +113,7 @@ func (l *BiInteraction) Forward(y, x []float32, n int) {
 }
 
 // Graph describes Forward.
-func (l *BiInteraction) Graph(g *graph.Graph, x graph.Value) graph.Value {
+func (l *BiInteraction) Graph(g *onnx.Graph, x onnx.Value) onnx.Value {
 	e := g.Reshape(x, -1, l.Fields, l.Dim)
 	sum := g.Sum(e, 1)
 	products := g.Do("Sub", g.Do("Mul", sum, sum), g.Sum(g.Do("Mul", e, e), 1))

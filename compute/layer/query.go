@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // QueryAttention is multi-head attention with one query q for each sample, over its events x and perhaps one more token:
@@ -81,22 +81,22 @@ func (l *QueryAttention) Forward(p [][]float32, y, x, q, token []float32, spans 
 }
 
 // Graph describes Forward for so many events of each sample. token may be empty.
-func (l *QueryAttention) Graph(g *graph.Graph, p []graph.Value, x, q, token, mask graph.Value, events int) graph.Value {
+func (l *QueryAttention) Graph(g *onnx.Graph, p []onnx.Value, x, q, token, mask onnx.Value, events int) onnx.Value {
 	if token != "" {
-		x = g.Reshape(g.With("Concat", graph.Attrs{"axis": 1}, g.Reshape(x, -1, events*l.Width), token), -1, l.Width)
+		x = g.Reshape(g.With("Concat", onnx.Attrs{"axis": 1}, g.Reshape(x, -1, events*l.Width), token), -1, l.Width)
 		mask, events = g.With("Pad", nil, mask, g.Ints(0, 0, 0, 1), g.Reshape(g.Scalar(1))), events+1
 	}
 	return attentionGraph(g, q, g.MatMulT(x, p[0]), g.MatMulT(x, p[1]), g.Reshape(mask, -1, 1, 1, events), 1, events, l.Width, l.Heads)
 }
 
 // attentionGraph describes multi-head attention with so many queries and keys for each sample.
-func attentionGraph(g *graph.Graph, q, k, v, mask graph.Value, queries, keys, width, heads int) graph.Value {
-	split := func(x graph.Value, rows int, order ...int) graph.Value {
-		return g.With("Transpose", graph.Attrs{"perm": order}, g.Reshape(x, -1, rows, heads, width/heads))
+func attentionGraph(g *onnx.Graph, q, k, v, mask onnx.Value, queries, keys, width, heads int) onnx.Value {
+	split := func(x onnx.Value, rows int, order ...int) onnx.Value {
+		return g.With("Transpose", onnx.Attrs{"perm": order}, g.Reshape(x, -1, rows, heads, width/heads))
 	}
 	scores := g.Do("Mul", g.Do("MatMul", split(q, queries, 0, 2, 1, 3), split(k, keys, 0, 2, 3, 1)), g.Scalar(headScale(width, heads)))
 	y := g.Do("MatMul", MaskedSoftmax(g, scores, mask), split(v, keys, 0, 2, 1, 3))
-	return g.Reshape(g.With("Transpose", graph.Attrs{"perm": []int{0, 2, 1, 3}}, y), -1, width)
+	return g.Reshape(g.With("Transpose", onnx.Attrs{"perm": []int{0, 2, 1, 3}}, y), -1, width)
 }
 
 // Backward overwrites dp, dx, dq and dToken, given dy.

@@ -3,8 +3,8 @@ package layer
 import (
 	"fmt"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -151,7 +151,7 @@ func (r *Residual) Forward(p [][]float32, x []float32, n int, train bool, stream
 }
 
 // Graph describes Forward.
-func (r *Residual) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value {
+func (r *Residual) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value {
 	y := r.lift.Graph(g, x, p[0], p[1])
 	if r.shape.Peri {
 		y = r.entry.Graph(g, y, p[2], p[3])
@@ -167,7 +167,7 @@ func (r *Residual) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.V
 	return r.exit.Graph(g, y, p[at], p[at+1])
 }
 
-func (b *residualBlock) graph(g *graph.Graph, p []graph.Value, z graph.Value, peri bool) graph.Value {
+func (b *residualBlock) graph(g *onnx.Graph, p []onnx.Value, z onnx.Value, peri bool) onnx.Value {
 	hidden := g.Do("Relu", b.up.Graph(g, b.before.Graph(g, z, p[0], p[1]), p[2], p[3]))
 	f := b.down.Graph(g, hidden, p[4], p[5])
 	if peri {

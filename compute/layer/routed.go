@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -144,7 +144,7 @@ func (r *Routed) Backward(p, dp [][]float32, dx, dy []float32, share float32) {
 }
 
 // Graph describes Forward.
-func (r *Routed) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value {
+func (r *Routed) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value {
 	rivals := make([]float32, RoutedGroups*RoutedGroups) // 1 for two groups that are not shared
 	for i := range rivals {
 		if min(i/RoutedGroups, i%RoutedGroups) >= sharedGroups {
@@ -155,9 +155,9 @@ func (r *Routed) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Val
 		l := &r.layers[i]
 		scores := l.router.Graph(g, x, p[l.at], p[l.at+1])
 		beaten := g.Do("Greater", g.Reshape(scores, -1, 1, RoutedGroups), g.Reshape(scores, -1, RoutedGroups, 1))
-		better := g.Sum(g.Do("Where", beaten, graph.Numbers(g, rivals, RoutedGroups, RoutedGroups), g.Scalar(0)), 2)
+		better := g.Sum(g.Do("Where", beaten, onnx.Numbers(g, rivals, RoutedGroups, RoutedGroups), g.Scalar(0)), 2)
 		scores = g.Do("Where", g.Do("Greater", g.Scalar(chosenGroups), better), scores, g.Scalar(closed))
-		gates := g.Do("Mul", g.With("Softmax", graph.Attrs{"axis": -1}, scores), g.Scalar(activeGroups))
+		gates := g.Do("Mul", g.With("Softmax", onnx.Attrs{"axis": -1}, scores), g.Scalar(activeGroups))
 		groups := make([]int, l.units.Width())
 		for unit := range groups {
 			groups[unit] = ((unit+1)*RoutedGroups - 1) / len(groups)

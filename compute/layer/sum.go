@@ -1,8 +1,8 @@
 package layer
 
 import (
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // Sum is the first-order part of the models: per sample the sum of its fields'
@@ -33,7 +33,7 @@ func (s *Sum) Forward(y, x, b []float32) {
 }
 
 // Graph describes Forward; b may be empty.
-func (s *Sum) Graph(g *graph.Graph, x, b graph.Value) graph.Value {
+func (s *Sum) Graph(g *onnx.Graph, x, b onnx.Value) onnx.Value {
 	y := g.RowSum(x)
 	if b == "" {
 		return y

@@ -2,8 +2,8 @@ package layer
 
 import (
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // TargetAttention is the attention of DIN (Zhou et al. 2018). It weighs the events k of a history by a candidate q:
@@ -74,7 +74,7 @@ func (t *TargetAttention) Forward(p [][]float32, u, k, q []float32, spans Spans,
 }
 
 // Graph describes Forward for so many events of each sample.
-func (t *TargetAttention) Graph(g *graph.Graph, p []graph.Value, k, q, mask graph.Value, events int) graph.Value {
+func (t *TargetAttention) Graph(g *onnx.Graph, p []onnx.Value, k, q, mask onnx.Value, events int) onnx.Value {
 	d, h := t.Width, t.Dice.Width
 	keys := g.Reshape(k, -1, events, d)
 	product := g.Reshape(g.Do("Mul", keys, g.Reshape(q, -1, 1, d)), -1, d)

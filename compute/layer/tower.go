@@ -1,6 +1,6 @@
 package layer
 
-import "github.com/fathom-train/fathom/compute/graph"
+import "github.com/fathom-train/fathom/compute/onnx"
 
 // NewMLPTo makes an MLP whose last layer has out values per sample: Forward's y
 // and Backward's dy are [n, out].
@@ -35,7 +35,7 @@ func (t *Tower) Forward(p [][]float32, x []float32, n int, train bool, stream ui
 }
 
 // Graph describes Forward.
-func (t *Tower) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value {
+func (t *Tower) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value {
 	return t.mlp.Graph(g, p, x)
 }
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -133,7 +133,7 @@ type op struct {
 	// backward overwrites c.dp and c.dx. It may use c.dy as scratch.
 	backward func(c *call)
 	// graph describes forward for ONNX. A block without inputs is given some matrix with a row for each sample.
-	graph func(g *graph.Graph, p, x []graph.Value) graph.Value
+	graph func(g *onnx.Graph, p, x []onnx.Value) onnx.Value
 
 	// zero marks the numbers of the result that are 0 in every sample. It may be nil.
 	zero []bool

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 var (
@@ -37,7 +37,7 @@ func buildSum(b *site) (op, error) {
 	return op{shape: flat(1), flops: l.Width,
 		forward:  func(c *call) []float32 { l.Forward(c.result(), c.x[0], nil); return c.y },
 		backward: func(c *call) { l.Backward(c.dx[0], nil, c.dy) },
-		graph:    func(g *graph.Graph, _, x []graph.Value) graph.Value { return l.Graph(g, x[0], "") },
+		graph:    func(g *onnx.Graph, _, x []onnx.Value) onnx.Value { return l.Graph(g, x[0], "") },
 	}, nil
 }
 
@@ -55,7 +55,7 @@ func buildAdd(b *site) (op, error) {
 				copy(dx, c.dy)
 			}
 		},
-		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, _, x []onnx.Value) onnx.Value {
 			sum := x[0]
 			for _, v := range x[1:] {
 				sum = g.Do("Add", sum, v)
@@ -72,7 +72,7 @@ func buildMultiply(b *site) (op, error) {
 			kernel.Mul(c.dx[0], c.dy, c.x[1])
 			kernel.Mul(c.dx[1], c.dy, c.x[0])
 		},
-		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value { return g.Do("Mul", x...) },
+		graph: func(g *onnx.Graph, _, x []onnx.Value) onnx.Value { return g.Do("Mul", x...) },
 	}, sameWidths(b.in)
 }
 
@@ -93,7 +93,7 @@ func buildDot(b *site) (op, error) {
 				}
 			}
 		},
-		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value { return g.RowSum(g.Do("Mul", x...)) },
+		graph: func(g *onnx.Graph, _, x []onnx.Value) onnx.Value { return g.RowSum(g.Do("Mul", x...)) },
 	}, sameWidths(b.in)
 }
 
@@ -116,7 +116,7 @@ func buildSumVectors(b *site) (op, error) {
 			return c.y
 		},
 		backward: func(c *call) { kernel.GatherRows(c.dx[0], in.dim, c.dy, in.dim, sample[:c.n*in.fields]) },
-		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, _, x []onnx.Value) onnx.Value {
 			return g.Sum(g.Reshape(x[0], -1, in.fields, in.dim), 1)
 		},
 	}, nil

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 var (
@@ -31,7 +31,7 @@ func buildSelfAttention(b *site, in shape) (op, error) {
 	o := op{shape: shape{in.fields, l.Out}, params: params, flops: 2 * in.fields * (weightsOf(params) + 2*in.fields*l.Out),
 		forward:  func(c *call) []float32 { return l.Forward(c.p, c.x[0], c.n, c.in.Train, c.stream(stream)) },
 		backward: func(c *call) { l.Backward(c.p, c.dp, c.dx[0], c.dy) },
-		graph:    func(g *graph.Graph, p, x []graph.Value) graph.Value { return l.Graph(g, p, x[0]) },
+		graph:    func(g *onnx.Graph, p, x []onnx.Value) onnx.Value { return l.Graph(g, p, x[0]) },
 	}
 	if b.Dropout == 0 { // which elements are dropped depends on their place in the lane
 		o.goOn, o.pieceSamples = l.Continue, func() int { return 2 * gemm.Threads() * l.PieceSize() }
@@ -45,6 +45,6 @@ func buildAttentionPool(b *site, in shape) (op, error) {
 	return op{shape: flat(in.dim), params: params, flops: l.Pairs() * (2*weightsOf(params) + 3*in.dim),
 		forward:  func(c *call) []float32 { return l.Forward(c.p, c.x[0], c.n, c.in.Train, c.stream(stream)) },
 		backward: func(c *call) { l.Backward(c.p, c.dp, c.dx[0], c.dy) },
-		graph:    func(g *graph.Graph, p, x []graph.Value) graph.Value { return l.Graph(g, p, x[0]) },
+		graph:    func(g *onnx.Graph, p, x []onnx.Value) onnx.Value { return l.Graph(g, p, x[0]) },
 	}, nil
 }

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 var (
@@ -73,11 +73,11 @@ func sideBySide(in []*value, parts int) op {
 				layer.CopyRows(c.dx[i], widths[i], c.dy[at:], total, widths[i], c.n*parts)
 			}
 		},
-		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, _, x []onnx.Value) onnx.Value {
 			for i := range x {
 				x[i] = g.Reshape(x[i], -1, widths[i])
 			}
-			return g.Reshape(g.With("Concat", graph.Attrs{"axis": 1}, x...), -1, parts*total)
+			return g.Reshape(g.With("Concat", onnx.Attrs{"axis": 1}, x...), -1, parts*total)
 		},
 	}
 }

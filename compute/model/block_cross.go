@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 var (
@@ -20,12 +20,12 @@ func stack(b *site, l interface {
 	Params(prefix string) []Param
 	Forward(p [][]float32, x []float32, n int) []float32
 	Backward(p, dp [][]float32, dx, dy []float32)
-	Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value
+	Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value
 }, out shape) op {
 	return op{shape: out, params: l.Params(b.Name),
 		forward:  func(c *call) []float32 { return l.Forward(c.p, c.x[0], c.n) },
 		backward: func(c *call) { l.Backward(c.p, c.dp, c.dx[0], c.dy) },
-		graph:    func(g *graph.Graph, p, x []graph.Value) graph.Value { return l.Graph(g, p, x[0]) },
+		graph:    func(g *onnx.Graph, p, x []onnx.Value) onnx.Value { return l.Graph(g, p, x[0]) },
 		useBF16:  func() {}, // it is allowed, but the products are too small to gain from it
 	}
 }

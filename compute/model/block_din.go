@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 var targetAttentionBlock = blockType{name: "target_attention", least: 2, most: 2, events: reducesEvents, settings: "attention_dim no_softmax", build: buildTargetAttention,
@@ -21,7 +21,7 @@ func buildTargetAttention(b *site) (op, error) {
 	u := b.step(op{shape: events.shape, reduces: true, params: l.Params(b.Name), flops: (4*h.Last + 2) * l.Width * (l.Dice.Width + 1),
 		forward:  func(c *call) []float32 { l.Forward(c.p, c.result(), c.x[0], c.x[1], h.spans, c.in.Train); return c.y },
 		backward: func(c *call) { l.Backward(c.p, c.dp, c.dx[0], c.dx[1], c.dy, c.in.Share) },
-		graph:    func(g *graph.Graph, p, x []graph.Value) graph.Value { return l.Graph(g, p, x[0], x[1], h.mask, h.Last) },
+		graph:    func(g *onnx.Graph, p, x []onnx.Value) onnx.Value { return l.Graph(g, p, x[0], x[1], h.mask, h.Last) },
 	}, events, candidate)
 	length := b.step(op{shape: flat(1), reduces: true,
 		forward: func(c *call) []float32 {
@@ -31,7 +31,7 @@ func buildTargetAttention(b *site) (op, error) {
 			}
 			return c.y
 		},
-		graph: func(g *graph.Graph, _, _ []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, _, _ []onnx.Value) onnx.Value {
 			return g.Do("Log", g.Do("Add", g.RowSum(h.mask), g.Scalar(1)))
 		},
 	})

@@ -1,8 +1,8 @@
 package model
 
 import (
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 var dropoutBlock = blockType{name: "dropout", least: 1, most: 1, events: mapsEvents, settings: "dropout", build: buildDropout,
@@ -22,6 +22,6 @@ func buildDropout(b *site) (op, error) {
 			return c.y
 		},
 		backward: func(c *call) { l.Backward(c.dx[0], c.dy) },
-		graph:    func(_ *graph.Graph, _, x []graph.Value) graph.Value { return x[0] },
+		graph:    func(_ *onnx.Graph, _, x []onnx.Value) onnx.Value { return x[0] },
 	}, nil
 }

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 var (
@@ -30,7 +30,7 @@ func buildGate(b *site) (op, error) {
 			return l.Forward(c.p, c.x[0], context, c.n, c.in.Train)
 		},
 		backward: func(c *call) { l.Backward(c.p, c.dp, c.dx[0], c.dx[1], c.dy) },
-		graph:    func(g *graph.Graph, p, x []graph.Value) graph.Value { return l.Graph(g, p, x[0], x[1]) },
+		graph:    func(g *onnx.Graph, p, x []onnx.Value) onnx.Value { return l.Graph(g, p, x[0], x[1]) },
 		same: func(c *call) int {
 			if c.same[1] < b.in[1].width() {
 				return 0
@@ -47,7 +47,7 @@ func constantGate(b *site, in shape) op {
 	return op{shape: in, params: append([]Param{{Name: b.Name + ".context", Shape: []int{dim}}}, l.Params(b.Name)...), flops: 2 * in.width(), same: leastSame,
 		forward:  func(c *call) []float32 { return l.Forward(c.p[1:], c.x[0], c.p[0], c.n, c.in.Train) },
 		backward: func(c *call) { l.Backward(c.p[1:], c.dp[1:], c.dx[0], c.dp[0], c.dy) },
-		graph: func(g *graph.Graph, p, x []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, p, x []onnx.Value) onnx.Value {
 			return l.Graph(g, p[1:], x[0], g.Reshape(p[0], 1, dim))
 		},
 	}
@@ -61,6 +61,6 @@ func buildFusion(b *site) (op, error) {
 	return op{shape: flat(1), params: l.Params(b.Name),
 		forward:  func(c *call) []float32 { l.Forward(c.p, c.result(), c.x[0], c.x[1]); return c.y },
 		backward: func(c *call) { l.Backward(c.p, c.dp, c.dx[0], c.dx[1], c.dy) },
-		graph:    func(g *graph.Graph, p, x []graph.Value) graph.Value { return l.Graph(g, p, x[0], x[1]) },
+		graph:    func(g *onnx.Graph, p, x []onnx.Value) onnx.Value { return l.Graph(g, p, x[0], x[1]) },
 	}, nil
 }

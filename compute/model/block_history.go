@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 var (
@@ -38,7 +38,7 @@ type History struct {
 type history struct {
 	History
 	spans layer.Spans
-	mask  graph.Value
+	mask  onnx.Value
 }
 
 // Histories lists those of a model. pooled says of every field whether the model reads it in its columns.
@@ -97,21 +97,21 @@ func namesOf(ports []Port, keep func(Port) bool) (names []string) {
 }
 
 // distances describes how many events follow each one, [n, Last]. It is negative for the padding.
-func (h *history) distances(g *graph.Graph) graph.Value {
+func (h *history) distances(g *onnx.Graph) onnx.Value {
 	numbers := make([]float32, h.Last)
 	for i := range numbers {
 		numbers[i] = float32(i + 1)
 	}
-	return g.Do("Sub", g.RowSum(h.mask), graph.Numbers(g, numbers, h.Last))
+	return g.Do("Sub", g.RowSum(h.mask), onnx.Numbers(g, numbers, h.Last))
 }
 
 // byDistance describes the row of a table that each event has by its distance from the end.
-func (h *history) byDistance(g *graph.Graph, table graph.Value) graph.Value {
-	return g.Do("Gather", table, g.With("Cast", graph.Attrs{"to": int(graph.Int64)}, g.Do("Max", h.distances(g), g.Scalar(0))))
+func (h *history) byDistance(g *onnx.Graph, table onnx.Value) onnx.Value {
+	return g.Do("Gather", table, g.With("Cast", onnx.Attrs{"to": int(onnx.Int64)}, g.Do("Max", h.distances(g), g.Scalar(0))))
 }
 
 // weighted describes the sum of the events x times weights [n, Last].
-func (h *history) weighted(g *graph.Graph, x, weights graph.Value, width int) graph.Value {
+func (h *history) weighted(g *onnx.Graph, x, weights onnx.Value, width int) onnx.Value {
 	return g.Sum(g.Do("Mul", g.Reshape(x, -1, h.Last, width), g.Reshape(weights, -1, h.Last, 1)), 1)
 }
 
@@ -150,8 +150,8 @@ func buildPool(b *site) (op, error) {
 				}
 			}
 		},
-		graph: func(g *graph.Graph, p, x []graph.Value) graph.Value {
-			scores := h.byDistance(g, g.Do("Add", p[0], graph.Numbers(g, prior, h.Last)))
+		graph: func(g *onnx.Graph, p, x []onnx.Value) onnx.Value {
+			scores := h.byDistance(g, g.Do("Add", p[0], onnx.Numbers(g, prior, h.Last)))
 			return h.weighted(g, x[0], layer.MaskedSoftmax(g, scores, h.mask), width)
 		},
 	}, nil

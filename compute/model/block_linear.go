@@ -3,8 +3,8 @@ package model
 import (
 	"cmp"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 var linearBlock = blockType{name: "linear", least: 1, most: blocksMax, events: mapsEvents, settings: "outputs no_bias", build: buildLinear,
@@ -26,7 +26,7 @@ func buildLinear(b *site) (op, error) {
 	o := op{shape: flat(l.Out), params: layer.LinearParams(b.Name, l.In, l.Out),
 		forward:  func(c *call) []float32 { l.Forward(c.result(), c.x[0], c.p[0], bias(c.p, zeros), c.n); return c.y },
 		backward: func(c *call) { l.Backward(b.wanted(c), c.dp[0], bias(c.dp, ignored), c.dy, c.p[0]) },
-		graph: func(g *graph.Graph, p, x []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, p, x []onnx.Value) onnx.Value {
 			if b.NoBias {
 				return l.Graph(g, x[0], p[0], "")
 			}
@@ -64,6 +64,6 @@ func joinedLinear(b *site) op {
 	return op{shape: flat(1), params: layer.LinearParams(b.Name, l.In(), 1), layerInputs: b.joinedInput,
 		forward:  func(c *call) []float32 { l.Forward(c.result(), c.x, c.p[0], c.p[1]); return c.y },
 		backward: func(c *call) { l.Backward(c.dx, c.dp[0], c.dp[1], c.dy, c.p[0]) },
-		graph:    func(g *graph.Graph, p, x []graph.Value) graph.Value { return l.Graph(g, x, p[0], p[1]) },
+		graph:    func(g *onnx.Graph, p, x []onnx.Value) onnx.Value { return l.Graph(g, x, p[0], p[1]) },
 	}
 }

@@ -3,8 +3,8 @@ package model
 import (
 	"fmt"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 var mixtureBlock = blockType{name: "mixture", least: 2, most: blocksMax, build: buildMixture,
@@ -38,9 +38,9 @@ func buildMixture(b *site) (op, error) {
 			}
 			kernel.SoftmaxRowsGrad(c.dx[0], weights, experts)
 		},
-		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value {
-			w := g.Reshape(g.With("Softmax", graph.Attrs{"axis": 1}, x[0]), -1, experts, 1)
-			return g.Sum(g.Do("Mul", g.Reshape(g.With("Concat", graph.Attrs{"axis": 1}, x[1:]...), -1, experts, width), w), 1)
+		graph: func(g *onnx.Graph, _, x []onnx.Value) onnx.Value {
+			w := g.Reshape(g.With("Softmax", onnx.Attrs{"axis": 1}, x[0]), -1, experts, 1)
+			return g.Sum(g.Do("Mul", g.Reshape(g.With("Concat", onnx.Attrs{"axis": 1}, x[1:]...), -1, experts, width), w), 1)
 		},
 	}, sameWidths(b.in[1:])
 }

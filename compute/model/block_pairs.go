@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // The blocks that multiply the vectors of their input with each other.
@@ -48,7 +48,7 @@ func buildFM(b *site, in shape) (op, error) {
 			kernel.Scale(factor, c.dy)
 			l.Backward(c.dx[0], c.dy, c.add)
 		},
-		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, _, x []onnx.Value) onnx.Value {
 			return g.Do("Mul", l.Graph(g, x[0]), g.Scalar(factor))
 		},
 	}, nil
@@ -63,7 +63,7 @@ func buildFFM(b *site) (op, error) {
 	return op{shape: flat(1), flops: in.width(),
 		forward:  func(c *call) []float32 { l.Forward(c.result(), c.x[0]); return c.y },
 		backward: func(c *call) { l.Backward(c.dx[0], c.dy) },
-		graph:    func(g *graph.Graph, _, x []graph.Value) graph.Value { return l.Graph(g, x[0]) },
+		graph:    func(g *onnx.Graph, _, x []onnx.Value) onnx.Value { return l.Graph(g, x[0]) },
 	}, nil
 }
 
@@ -81,7 +81,7 @@ func buildPairProducts(_ *site, in shape) (op, error) {
 			}
 			l.Backward(c.dx[0], c.dy, l.Pairs())
 		},
-		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value { return l.Graph(g, x[0]) },
+		graph: func(g *onnx.Graph, _, x []onnx.Value) onnx.Value { return l.Graph(g, x[0]) },
 	}, nil
 }
 
@@ -90,7 +90,7 @@ func buildBiInteraction(_ *site, in shape) (op, error) {
 	return op{shape: flat(in.dim), flops: 3 * in.width(),
 		forward:  func(c *call) []float32 { l.Forward(c.result(), c.x[0], c.n); return c.y },
 		backward: func(c *call) { l.Backward(c.dx[0], c.dy) },
-		graph:    func(g *graph.Graph, _, x []graph.Value) graph.Value { return l.Graph(g, x[0]) },
+		graph:    func(g *onnx.Graph, _, x []onnx.Value) onnx.Value { return l.Graph(g, x[0]) },
 	}, nil
 }
 

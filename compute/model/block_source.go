@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // The blocks without inputs.
@@ -158,7 +158,7 @@ func pick(out shape, whole int, spans []span) op {
 				}
 			}
 		},
-		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, _, x []onnx.Value) onnx.Value {
 			var all []int
 			for _, s := range spans {
 				all = append(all, places(s.first, s.n)...)
@@ -190,7 +190,7 @@ func buildBias(b *site) (op, error) {
 			goesOn = false
 			kernel.SumRows(c.dp[0], c.dy)
 		},
-		graph: func(g *graph.Graph, p, x []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, p, x []onnx.Value) onnx.Value {
 			return g.Do("Add", g.Do("Expand", g.Scalar(0), g.Do("Shape", g.Pick(x[0], 1, []int{0}))), p[0])
 		},
 		same:      func(*call) int { return width },

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 var towersBlock = blockType{name: "towers", least: 2, most: 2, build: buildTowers,
@@ -54,7 +54,7 @@ func (b *site) unit(x *value) *value {
 				kernel.Scale(inverse(row(c.x[0], i, width)), dx)
 			}
 		},
-		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, _, x []onnx.Value) onnx.Value {
 			return g.Do("Div", x[0], g.Do("Sqrt", g.Do("Add", g.RowSum(g.Do("Mul", x[0], x[0])), g.Scalar(shortest))))
 		},
 	}, x)

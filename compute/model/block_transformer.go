@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -83,7 +83,7 @@ func (b *site) attend(name string, events, from *value, token ...*value) *value 
 			return c.y
 		},
 		backward: func(c *call) { l.Backward(c.p, c.dp, c.dx[0], c.dx[1], optional(c.dx, 2), c.dy) },
-		graph: func(g *graph.Graph, p, x []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, p, x []onnx.Value) onnx.Value {
 			return l.Graph(g, p, x[0], x[1], optional(x, 2), h.mask, h.Last)
 		},
 	}, append([]*value{events, b.projected(name+".query", from)}, token...)...)
@@ -101,7 +101,7 @@ func (b *site) attendCausally(name string, x *value) *value {
 	return b.step(op{shape: x.shape, flops: 4 * h.Last * l.Width,
 		forward:  func(c *call) []float32 { l.Forward(c.result(), c.x[0], c.x[1], c.x[2], h.spans); return c.y },
 		backward: func(c *call) { l.Backward(c.dx[0], c.dx[1], c.dx[2], c.dy) },
-		graph:    func(g *graph.Graph, _, x []graph.Value) graph.Value { return l.Graph(g, x[0], x[1], x[2], h.Last) },
+		graph:    func(g *onnx.Graph, _, x []onnx.Value) onnx.Value { return l.Graph(g, x[0], x[1], x[2], h.Last) },
 	}, b.projected(name+".query", x), b.projected(name+".key", x), b.projected(name+".value", x))
 }
 
@@ -131,7 +131,7 @@ func (b *site) positioned(x *value, scale float32, fromNewest bool) *value {
 			copy(c.dx[0], c.dy)
 			kernel.Scale(scale, c.dx[0])
 		},
-		graph: func(g *graph.Graph, p, x []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, p, x []onnx.Value) onnx.Value {
 			positions := p[0]
 			if fromNewest {
 				positions = h.byDistance(g, p[0])
@@ -164,7 +164,7 @@ func (b *site) newest(x *value) *value {
 				}
 			}
 		},
-		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value {
+		graph: func(g *onnx.Graph, _, x []onnx.Value) onnx.Value {
 			return h.weighted(g, x[0], g.Do("Where", g.Do("Equal", h.distances(g), g.Scalar(0)), g.Scalar(1), g.Scalar(0)), width)
 		},
 	}, x)

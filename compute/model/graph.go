@@ -1,6 +1,6 @@
 package model
 
-import "github.com/fathom-train/fathom/compute/graph"
+import "github.com/fathom-train/fathom/compute/onnx"
 
 // Graphed is what all models here implement beside Model: the forward pass in scoring as a
 // graph, for runtimes of other people.
@@ -9,19 +9,19 @@ type Graphed interface {
 	// Graph adds the nodes from the columns x [n, fields*width] to the logits [n, outputs], with the
 	// tensors p; columns and tensors are in the order of Columns and Params.
 	// Behind the columns, x has the events of each history [n*Last, width], the dense inputs if any, and the mask of each history.
-	Graph(g *graph.Graph, p, x []graph.Value) graph.Value
+	Graph(g *onnx.Graph, p, x []onnx.Value) onnx.Value
 }
 
 // Graph implements Graphed.
-func (m *network) Graph(g *graph.Graph, p, x []graph.Value) graph.Value {
-	values := map[*value]graph.Value{}
+func (m *network) Graph(g *onnx.Graph, p, x []onnx.Value) onnx.Value {
+	values := map[*value]onnx.Value{}
 	for i, v := range m.sources {
 		if values[v] = x[i]; v.history != nil {
 			v.history.mask = x[len(m.sources)+i-len(m.columns)]
 		}
 	}
 	for _, b := range m.nodes {
-		var in []graph.Value
+		var in []onnx.Value
 		for _, v := range b.inputs {
 			in = append(in, values[v])
 		}

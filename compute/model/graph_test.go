@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fathom-train/fathom/compute/graph"
-	"github.com/fathom-train/fathom/compute/graph/graphtest"
+	"github.com/fathom-train/fathom/compute/onnx"
+	"github.com/fathom-train/fathom/compute/onnx/onnxtest"
 )
 
 // TestGraphs compares the graph of every model, with every option, with Forward.
@@ -43,21 +43,21 @@ func checkGraph(t *testing.T, s Spec, sig Signature, compute string) {
 	if !ok {
 		t.Fatalf("%s has no graph: write its method Graph, beside Forward", s.Name)
 	}
-	g := &graph.Graph{}
-	var p, x []graph.Value
+	g := &onnx.Graph{}
+	var p, x []onnx.Value
 	for i, q := range m.Params() {
-		p = append(p, g.Constant(q.Name, graph.Float32, q.Shape, func(w io.Writer) error {
-			_, err := w.Write(graph.Bytes(b.params[i]))
+		p = append(p, g.Constant(q.Name, onnx.Float32, q.Shape, func(w io.Writer) error {
+			_, err := w.Write(onnx.Bytes(b.params[i]))
 			return err
 		}))
 	}
-	inputs := map[string]graphtest.Tensor{}
+	inputs := map[string]onnxtest.Tensor{}
 	for c, column := range m.Columns() {
 		width := b.fields * column.Width
-		x = append(x, g.Input(column.Name, graph.Float32, "n", fmt.Sprint(width)))
-		inputs[column.Name] = graphtest.Floats(b.columns[c], n, width)
+		x = append(x, g.Input(column.Name, onnx.Float32, "n", fmt.Sprint(width)))
+		inputs[column.Name] = onnxtest.Floats(b.columns[c], n, width)
 	}
-	var masks []graph.Value
+	var masks []onnx.Value
 	histories, _ := Histories(m)
 	for k, h := range histories {
 		events, name := b.columns[len(x)], fmt.Sprint("events", k)
@@ -68,21 +68,21 @@ func checkGraph(t *testing.T, s Spec, sig Signature, compute string) {
 			copy(padded[i*h.Last*width:], events[lo*width:hi*width])
 			copy(mask[i*h.Last:], slices.Repeat([]float32{1}, hi-lo))
 		}
-		x, inputs[name] = append(x, g.Input(name, graph.Float32, name, fmt.Sprint(width))), graphtest.Floats(padded, n*h.Last, width)
-		masks, inputs[name+".mask"] = append(masks, g.Input(name+".mask", graph.Float32, "n", fmt.Sprint(h.Last))), graphtest.Floats(mask, n, h.Last)
+		x, inputs[name] = append(x, g.Input(name, onnx.Float32, name, fmt.Sprint(width))), onnxtest.Floats(padded, n*h.Last, width)
+		masks, inputs[name+".mask"] = append(masks, g.Input(name+".mask", onnx.Float32, "n", fmt.Sprint(h.Last))), onnxtest.Floats(mask, n, h.Last)
 	}
 	if size := totalSize(sig.Dense); size > 0 {
-		x, inputs["dense"] = append(x, g.Input("dense", graph.Float32, "n", fmt.Sprint(size))), graphtest.Floats(b.dense, n, size)
+		x, inputs["dense"] = append(x, g.Input("dense", onnx.Float32, "n", fmt.Sprint(size))), onnxtest.Floats(b.dense, n, size)
 	}
-	g.Output("logit", m.Graph(g, p, append(x, masks...)), graph.Float32, "n", "1")
+	g.Output("logit", m.Graph(g, p, append(x, masks...)), onnx.Float32, "n", "1")
 	var file bytes.Buffer
 	if err := g.Write(&file, nil); err != nil {
 		t.Fatal(err)
 	}
 	want := m.Forward(b.params, b.input(0, n, false))
 	files := map[string][]byte{"model.onnx": file.Bytes()}
-	graphtest.Save(t, t.Name()[len("TestGraphs/"):], files, inputs, map[string]graphtest.Tensor{"logit": graphtest.Floats(want, n, 1)})
-	got := graphtest.Load(file.Bytes(), nil).Run(inputs)["logit"]
+	onnxtest.Save(t, t.Name()[len("TestGraphs/"):], files, inputs, map[string]onnxtest.Tensor{"logit": onnxtest.Floats(want, n, 1)})
+	got := onnxtest.Load(file.Bytes(), nil).Run(inputs)["logit"]
 	if fmt.Sprint(got.Shape) != fmt.Sprint([]int{n, 1}) {
 		t.Fatalf("the logits have the shape %v", got.Shape)
 	}

@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -191,12 +191,12 @@ func (h *Head) Predict(dst, logits []float32) []float32 {
 }
 
 // Graph describes Predict. It returns each output as [n, Size], and for retrieval the vectors of the user and of the item behind it.
-func (h *Head) Graph(g *graph.Graph, logits graph.Value) []graph.Value {
+func (h *Head) Graph(g *onnx.Graph, logits onnx.Value) []onnx.Value {
 	if d := h.Logits / 2; h.Retrieval != nil {
 		user, item := g.Pick(logits, 1, places(0, d)), g.Pick(logits, 1, places(d, d))
-		return []graph.Value{g.RowSum(g.Do("Mul", user, item)), user, item}
+		return []onnx.Value{g.RowSum(g.Do("Mul", user, item)), user, item}
 	}
-	outputs := make([]graph.Value, len(h.Outputs))
+	outputs := make([]onnx.Value, len(h.Outputs))
 	for k, t := range h.tasks {
 		z := g.Pick(logits, 1, places(h.Outputs[k].At, t.size()))
 		if outputs[t.own] = t.graph(g, g.Do("Add", g.Do("Mul", z, g.Scalar(t.slope)), g.Scalar(t.shift))); t.given >= 0 {

@@ -1,8 +1,8 @@
 package model
 
 import (
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -40,7 +40,7 @@ func (s *Selector) Forward(p [][]float32, logits, x []float32, n int, train bool
 }
 
 // Graph describes Forward.
-func (s *Selector) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value {
+func (s *Selector) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value {
 	return s.mlp.Graph(g, p, x)
 }
 

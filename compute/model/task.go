@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/compute/graph"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // Task is one thing that a model predicts, as a job file gives it.
@@ -84,7 +84,7 @@ type objective interface {
 type pointwise interface {
 	predict(p, z []float32)
 	// graph describes predict for z [n, size].
-	graph(g *graph.Graph, z graph.Value) graph.Value
+	graph(g *onnx.Graph, z onnx.Value) onnx.Value
 	// gradient overwrites dz with that of the loss.
 	gradient(dz, p []float32, y float32)
 	// curvature overwrites dz with a vector whose outer product is the Hessian of the loss, on average over a uniform u.

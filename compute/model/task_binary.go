@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // Binary is the type of a task whose labels are 0 and 1.
@@ -23,7 +23,7 @@ func (logistic) size() int { return 1 }
 
 func (logistic) predict(p, z []float32) { p[0] = kernel.Sigmoid(z[0]) }
 
-func (logistic) graph(g *graph.Graph, z graph.Value) graph.Value { return g.Do("Sigmoid", z) }
+func (logistic) graph(g *onnx.Graph, z onnx.Value) onnx.Value { return g.Do("Sigmoid", z) }
 
 func (logistic) loss(p []float32, y float32) float64 {
 	right := float64(p[0])

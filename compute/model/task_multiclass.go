@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // Multiclass is the type of a task whose label is one of several classes. Labels are their places in Task.Classes.
@@ -45,11 +45,11 @@ func (s softmax) predict(p, z []float32) {
 	kernel.SoftmaxRows(p, len(p))
 }
 
-func (s softmax) graph(g *graph.Graph, z graph.Value) graph.Value {
+func (s softmax) graph(g *onnx.Graph, z onnx.Value) onnx.Value {
 	if len(s.prior) > 0 {
-		z = g.Do("Add", z, graph.Numbers(g, s.prior, len(s.prior)))
+		z = g.Do("Add", z, onnx.Numbers(g, s.prior, len(s.prior)))
 	}
-	return g.With("Softmax", graph.Attrs{"axis": 1}, z)
+	return g.With("Softmax", onnx.Attrs{"axis": 1}, z)
 }
 
 func (softmax) loss(p []float32, y float32) float64 {

@@ -8,8 +8,8 @@ import (
 	"math"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/onnx"
 )
 
 // Regression is the type of a task whose labels are numbers.
@@ -70,7 +70,7 @@ func (d deviance) predict(p, z []float32) {
 	}
 }
 
-func (d deviance) graph(g *graph.Graph, z graph.Value) graph.Value {
+func (d deviance) graph(g *onnx.Graph, z onnx.Value) onnx.Value {
 	if d.power == 0 {
 		return g.Do("Add", g.Do("Mul", z, g.Scalar(d.deviation)), g.Scalar(d.mean))
 	}

@@ -1,5 +1,5 @@
 // Package supernet serves only the strategies of spec.search. The search of --budget is in coordinator/frontier, and its supernet in
-// worker/analysis/internal/distill.
+// worker/budget/distill.
 //
 // The package owns what makes one model stand for many: prefix masks that
 // keep the first dimensions of an embedding, pruning thresholds that drop whole

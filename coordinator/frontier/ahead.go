@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // Most proposals follow from the score before them, so by itself a search keeps few workers busy. It therefore also names the

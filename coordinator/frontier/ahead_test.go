@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestExpectedCandidatesChangeNothingAndSaveRounds(t *testing.T) {

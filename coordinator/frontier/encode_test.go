@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // misled scores the candidates of a large model, whose encoded ones are larger and worse than predicted by some factors.

@@ -1,6 +1,6 @@
 package frontier
 
-import "github.com/fathom-train/fathom/coordinator/job"
+import "github.com/fathom-train/fathom/proto/job"
 
 // One day has too few labels to prove that a small model is as good as the full one, so a daily search would give another
 // size every day. A warm start therefore keeps the choice of the earlier model until its own records refute it.

@@ -3,7 +3,7 @@ package frontier
 import (
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestAWarmStartKeepsTheEarlierChoiceUntilItIsRefuted(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/kernel"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // Scorer returns the points of some candidates, which do not depend on each other.

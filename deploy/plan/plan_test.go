@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/deploy/plan"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

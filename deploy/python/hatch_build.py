@@ -62,7 +62,7 @@ class BinaryHook(BuildHookInterface[Any]):
         if platform not in PLATFORMS:
             raise SystemExit(f"fathom has no wheel for {platform}, only for {', '.join(PLATFORMS)}")
         notices = Path(self.scratch.name, "notices")
-        notices.write_bytes(gzip.decompress((repository / "cmd/internal/platform/licenses/licenses.txt.gz").read_bytes()))
+        notices.write_bytes(gzip.decompress((repository / "cmd/internal/licenses/licenses.txt.gz").read_bytes()))
         build_data.update(
             tag=f"py3-none-{PLATFORMS[platform]}",
             pure_python=False,

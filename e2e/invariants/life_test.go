@@ -20,7 +20,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/artifact"
 )
 
 // impression is a made-up record. logit is what its item and its site contribute.
@@ -137,7 +137,7 @@ func (k jobKind) judge(t *testing.T, model string, day int) (bytes int64) {
 	} else {
 		judgeScores(t, predict(t, model, file), truth, len(records))
 	}
-	manifest, err := export.ReadManifest(model)
+	manifest, err := artifact.ReadManifest(model)
 	if err == nil {
 		bytes, err = manifest.Bytes()
 	}
@@ -277,7 +277,7 @@ func TestAFollowerGuessesItsJobOnce(t *testing.T) {
 		t.Errorf("of another label it says: %s", said)
 	}
 	process.StartRunIn(t, r.Workdir, nil, args...).Logged("model=000002 hash=", process.Limit)
-	manifest, err := export.ReadManifest(r.Workdir + "/models/000002")
+	manifest, err := artifact.ReadManifest(r.Workdir + "/models/000002")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/compute/graph"
-	"github.com/fathom-train/fathom/compute/graph/graphtest"
+	"github.com/fathom-train/fathom/compute/onnx"
+	"github.com/fathom-train/fathom/compute/onnx/onnxtest"
 	"github.com/fathom-train/fathom/e2e/internal/drawn"
 	"github.com/fathom-train/fathom/e2e/process"
 )
@@ -41,14 +41,14 @@ func onnxScores(t *testing.T, model string, records []map[string]any, args ...st
 	if err != nil {
 		t.Fatal(err)
 	}
-	file, in := graphtest.Load(text, nil), map[string]graphtest.Tensor{}
+	file, in := onnxtest.Load(text, nil), map[string]onnxtest.Tensor{}
 	for _, port := range file.Inputs {
-		x := graphtest.Tensor{Shape: []int{len(records), 1}}
+		x := onnxtest.Tensor{Shape: []int{len(records), 1}}
 		if port.Dims[1] != "1" {
 			x.Shape[1] = listLength
 		}
 		for _, r := range records {
-			if port.Type == graph.Float64 { // the time of a part or an age
+			if port.Type == onnx.Float64 { // the time of a part or an age
 				when, err := time.Parse(time.RFC3339, fmt.Sprint(r[string(port.Name)]))
 				if err != nil {
 					t.Fatal(err)
@@ -56,12 +56,12 @@ func onnxScores(t *testing.T, model string, records []map[string]any, args ...st
 				x.Data = append(x.Data, float64(when.Unix()))
 				continue
 			}
-			x.Data = append(x.Data, elements(r[string(port.Name)], port.Type == graph.Text, x.Shape[1])...)
+			x.Data = append(x.Data, elements(r[string(port.Name)], port.Type == onnx.Text, x.Shape[1])...)
 		}
 		in[string(port.Name)] = x
 	}
 	out := file.Run(in)
-	graphtest.Save(t, strings.ReplaceAll(t.Name(), "/", "-"), map[string][]byte{"model.onnx": text}, in, out)
+	onnxtest.Save(t, strings.ReplaceAll(t.Name(), "/", "-"), map[string][]byte{"model.onnx": text}, in, out)
 	var outputs [][]any
 	for _, port := range file.Outputs {
 		outputs = append(outputs, out[string(port.Name)].Data)

@@ -12,7 +12,7 @@ import (
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/artifact"
 )
 
 // The first file is too small to show which users like which sites. The follower learns that by retraining, and the store can
@@ -44,7 +44,7 @@ func TestAFollowerLearnsWhatItsFirstModelMissed(t *testing.T) {
 	if err != nil || !bytes.Contains(list, []byte("continues from the retrained model")) {
 		t.Errorf("the list of files is %s: %v", list, err)
 	}
-	lineage, err := export.ReadLineage(t.Context(), store)
+	lineage, err := artifact.ReadLineage(t.Context(), store)
 	if err != nil || !lineage.Named("000003").Descends("000002") {
 		t.Errorf("withdrawing the second model would leave the third in service: %v", err)
 	}

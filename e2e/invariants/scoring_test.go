@@ -16,7 +16,7 @@ import (
 	"github.com/fathom-train/fathom/e2e/internal/drawn"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/scoring"
 )
 
@@ -129,9 +129,9 @@ func TestEveryCommandTakesEveryLocation(t *testing.T) {
 	marked := func(file string) string { return filepath.Dir(process.WriteFile(t, file, "{}")) }
 	tuning, follower := marked("tuning.json"), marked("followed.json")
 	store := follower + "/models"
-	if err := errors.Join(export.Link(second, tuning+"/artifact"), export.WriteEnsemble(tuning+"/ensemble", &export.Ensemble{Name: "small"}, []string{second, third}),
-		export.Link(second, store+"/000001"), export.Link(third, store+"/000002"),
-		export.SetNewest(t.Context(), store, "000002"), export.SetLabel(t.Context(), store, "stable", "000001")); err != nil {
+	if err := errors.Join(artifact.Link(second, tuning+"/artifact"), artifact.WriteEnsemble(tuning+"/ensemble", &artifact.Ensemble{Name: "small"}, []string{second, third}),
+		artifact.Link(second, store+"/000001"), artifact.Link(third, store+"/000002"),
+		artifact.SetNewest(t.Context(), store, "000002"), artifact.SetLabel(t.Context(), store, "stable", "000001")); err != nil {
 		t.Fatal(err)
 	}
 	// The commands end with the flag that takes the model. The value says whether they can use an ensemble.
@@ -152,7 +152,7 @@ func TestEveryCommandTakesEveryLocation(t *testing.T) {
 			if results[key] = strings.ReplaceAll(text, out, ""); code != 0 {
 				return said
 			}
-			for _, name := range []string{export.ManifestName, export.ChangesName, "model.onnx"} {
+			for _, name := range []string{artifact.ManifestName, artifact.ChangesName, "model.onnx"} {
 				written, _ := os.ReadFile(filepath.Join(out, name)) // a command writes one of them at most
 				results[key] += string(written)
 			}

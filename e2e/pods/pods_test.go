@@ -14,17 +14,17 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
 )
 
 // control asks the coordinators.
-func (c *podCluster) control() *client.Control {
+func (c *podCluster) control() *control.Control {
 	c.t.Helper()
-	control, err := client.Dial(c.coordinators(), grpc.WithTransportCredentials(c.admin.Dialer(identity.Coordinator)))
+	control, err := control.Dial(c.coordinators(), grpc.WithTransportCredentials(c.admin.Dialer(identity.Coordinator)))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func (c *podCluster) control() *client.Control {
 }
 
 // step is the last one that the job has reached.
-func (c *podCluster) step(control *client.Control) uint64 {
+func (c *podCluster) step(control *control.Control) uint64 {
 	c.t.Helper()
 	s, err := control.Status(c.t.Context(), "small")
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/e2e/process"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // inOwnNetwork runs the test again in a network namespace, and reports whether this is that run.

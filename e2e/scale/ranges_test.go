@@ -19,8 +19,8 @@ import (
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/export"
 )
 
 // longTailJob has about 600,000 rows, so its search works on a sample. It has counts and a final stage, too.
@@ -143,7 +143,7 @@ func TestAnExportIsDividedAndSurvivesKills(t *testing.T) {
 	m, err := checkpoint.ReadManifest(t.Context(), b, "")
 	must(t, err)
 	for i := range m.Files {
-		must(t, export.SortRange(t.Context(), b, m, i, t.TempDir()))
+		must(t, artifact.SortRange(t.Context(), b, m, i, t.TempDir()))
 	}
 	ranges, err := filepath.Glob(in("sorted/*"))
 	must(t, err)
@@ -156,7 +156,7 @@ func TestAnExportIsDividedAndSurvivesKills(t *testing.T) {
 	sameFiles(t, again, whole)
 
 	// predict maps the rows that it needs, and does not read the model.
-	written, err := export.ReadManifest(whole)
+	written, err := artifact.ReadManifest(whole)
 	must(t, err)
 	var indexed, all int64
 	for _, table := range written.Tables {

@@ -11,15 +11,15 @@ import (
 
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/artifact"
 )
 
 // ensemble writes that of the two models. Its scores are the means of theirs.
 func ensemble(t *testing.T) trained {
 	t.Helper()
 	first, second := model(t, 0), model(t, 1)
-	m, e := trained{dir: filepath.Join(t.TempDir(), "ensemble")}, &export.Ensemble{Name: "clicks"}
-	if err := export.WriteEnsemble(m.dir, e, []string{first.dir, second.dir}); err != nil {
+	m, e := trained{dir: filepath.Join(t.TempDir(), "ensemble")}, &artifact.Ensemble{Name: "clicks"}
+	if err := artifact.WriteEnsemble(m.dir, e, []string{first.dir, second.dir}); err != nil {
 		t.Fatal(err)
 	}
 	m.hash = e.StateHash

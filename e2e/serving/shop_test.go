@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/e2e/process"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 // A made-up shop has shopItems in ten aisles. Each user keeps to one aisle, and each season has five bestsellers of its own.
@@ -104,7 +104,7 @@ func (s shop) train(name string, status int, flags ...string) string {
 func (s shop) publish(name string) {
 	err := os.CopyFS(s.at("store/"+name), os.DirFS(s.at(name+"/artifact")))
 	if err == nil {
-		err = export.MoveNewest(s.t.Context(), s.at("store"), func(string) (string, error) { return name, nil })
+		err = artifact.MoveNewest(s.t.Context(), s.at("store"), func(string) (string, error) { return name, nil })
 	}
 	if err != nil {
 		s.t.Fatal(err)

@@ -20,10 +20,10 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/fathom-train/fathom/coordinator"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/replica"
 	"github.com/fathom-train/fathom/worker"
@@ -82,7 +82,7 @@ type cluster struct {
 	// ghosts are stopped processes on their way out.
 	ghosts sync.WaitGroup
 	// ctl is the operator's; asked are the wishes under way.
-	ctl         *client.Control
+	ctl         *control.Control
 	asked       sync.WaitGroup
 	reshardings atomic.Int64 // tells the next number of shards
 	// checkpoint is the newest that was made, if there is one.
@@ -343,9 +343,9 @@ func (c *cluster) stop() {
 }
 
 // control is a command line on a machine of its own.
-func (c *cluster) control() (*client.Control, error) {
+func (c *cluster) control() (*control.Control, error) {
 	h := c.net.start("cli", "10.0.0.100:1")
-	return client.Dial(c.coordinators(), grpc.WithNoProxy(),
+	return control.Dial(c.coordinators(), grpc.WithNoProxy(),
 		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return h.dial(ctx, addr) }))
 }
 

@@ -48,7 +48,7 @@ var defects = append([]defect{
 	if status != Accepted {
 		s.recycle(c)
 `},
-	{"lanes of mode async get further ahead than they may", "coordinator/job/steps.go",
+	{"lanes of mode async get further ahead than they may", "proto/job/steps.go",
 		"\t\treturn *j.Spec.Train.Staleness\n",
 		`		if defect("lanes of mode async get further ahead than they may") {
 			return *j.Spec.Train.Staleness + 3
@@ -118,11 +118,11 @@ var skips = []struct{ name, file, head, result, test string }{
 	{"workers are not told of lost steps", "coordinator/recompute.go", "(sum uint64) {", "0", "SoleReplica"},
 	{"steps without a log are never saved", "ps/replica/unlogged.go", "save() error {", "nil", "SoleReplica"},
 	{"a follower waits for all servers", "coordinator/majority.go", "makesDo(now time.Time) bool {", "false", "OnAMajority"},
-	{"a rollback spares the descendants", "ps/export/lineage.go", "place, name, instead string) error {", "nil", "OutlivesItsStore"},
+	{"a rollback spares the descendants", "ps/artifact/lineage.go", "place, name, instead string) error {", "nil", "OutlivesItsStore"},
 	{"published models are not verified", "worker/finish/damage.go", "(found map[string]error, err error) {", "nil, nil", "OutlivesItsStore"},
 	{"checkpoints are not verified", "ps/checkpoint/verify.go", "location string) (err error) {", "nil", "OutlivesItsStore"},
 	{"an outage is bad input", "ps/bucket/passing.go", "seen bool) bool {", "false", "WaitsForItsVolume"},
-	{"a job replaces the one that overtook it", "coordinator/publish/successor.go", "(was string, err error) {", `"", nil`, "OverlappingPublishers"},
+	{"a job replaces the one that overtook it", "worker/publish/successor.go", "(was string, err error) {", `"", nil`, "OverlappingPublishers"},
 }
 
 func skipped() (all []defect) {

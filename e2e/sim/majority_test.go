@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // loseMajority ends most servers at once. Either they come back with empty disks, or a new one joins and they return with their
@@ -84,10 +84,10 @@ func TestALostMajorityHealsInEveryStage(t *testing.T) {
 			j.Spec.Train.FinalStage = &job.FinalStage{}
 		},
 		"search": func(j *job.Job) {
-			j.Spec.Search = &job.Search{Strategy: "evolution", Generations: 2, Population: 4, Budget: search.Budget{Fraction: 0.7}}
+			j.Spec.Search = &job.Search{Strategy: "evolution", Generations: 2, Population: 4, Budget: strategy.Budget{Fraction: 0.7}}
 		},
 		"search with checkpoints": func(j *job.Job) {
-			j.Spec.Search = &job.Search{Strategy: "evolution", Generations: 2, Population: 4, Budget: search.Budget{Fraction: 0.7}, KeepSupernet: true}
+			j.Spec.Search = &job.Search{Strategy: "evolution", Generations: 2, Population: 4, Budget: strategy.Budget{Fraction: 0.7}, KeepSupernet: true}
 			j.Spec.Train.RestoreBest = true
 			j.Spec.Checkpoint.EverySteps = 7
 		},

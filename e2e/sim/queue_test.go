@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker"
 )
 

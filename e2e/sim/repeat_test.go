@@ -12,12 +12,12 @@ import (
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/publish"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/publish"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 // appliedJob is a job as a resource has it, on the file of a day.
@@ -77,7 +77,7 @@ func TestRepeatedAndRecoveredJobsChangeNothing(t *testing.T) {
 	onVolume(t, *first, func(string) []string { return days[:1] }, func(ctx context.Context, v *volume) {
 		expect := func(a appliedJob, outcome, current string) {
 			got := v.apply(ctx, a)
-			now, _ := os.Readlink(filepath.Join(v.models, export.NewestName)) // there is none at first
+			now, _ := os.Readlink(filepath.Join(v.models, artifact.NewestName)) // there is none at first
 			if !strings.Contains(got, outcome) || now != current {
 				v.wrong.Errorf("%+v: %s, and %q is current; want %s, and %q", a, got, now, outcome, current)
 			}
@@ -91,7 +91,7 @@ func TestRepeatedAndRecoveredJobsChangeNothing(t *testing.T) {
 		expect(one, "000001", "000002")
 		expect(warm, "000003", "000003")
 		expect(warm, "000003", "000003")
-		if _, err := os.Stat(filepath.Join(v.models, "000001", export.ManifestName)); err == nil {
+		if _, err := os.Stat(filepath.Join(v.models, "000001", artifact.ManifestName)); err == nil {
 			v.wrong.Errorf("the first model is still there")
 		}
 		expect(one, "000001", "000003")

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // reshard asks for one or two shards more than the job began with.
@@ -81,7 +81,7 @@ func TestReshardingInASearch(t *testing.T) {
 	run := func(wishes bool) (s *proto.JobStatus) {
 		o, found := trySimulate(t, "search", 0, schedule{}, newTruth(), func(c *cluster) {
 			c.change = func(j *job.Job) {
-				j.Spec.Search = &job.Search{Strategy: "evolution", Generations: 2, Population: 4, Budget: search.Budget{Fraction: 0.7}}
+				j.Spec.Search = &job.Search{Strategy: "evolution", Generations: 2, Population: 4, Budget: strategy.Budget{Fraction: 0.7}}
 				j.Spec.Train.RestoreBest = true
 			}
 			if wishes {

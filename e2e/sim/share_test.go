@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // TestSimulationOfSharedData: the workers divide the first pass, and lanes read their own records. Every schedule begins

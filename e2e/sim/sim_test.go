@@ -32,10 +32,10 @@ import (
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/optim"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 var (
@@ -249,7 +249,7 @@ func (c *cluster) train(s schedule) (o outcome) {
 		c.await(ctl, name, time.Minute, func(s *proto.JobStatus) bool { return s.GetStep() > 0 })
 	}
 	s.run(c)
-	o.status = c.await(ctl, name, progressLimit, func(s *proto.JobStatus) bool { return client.Ended(s.GetPhase()) })
+	o.status = c.await(ctl, name, progressLimit, func(s *proto.JobStatus) bool { return control.Ended(s.GetPhase()) })
 	o.took = time.Since(begin)
 	if o.status.GetPhase() != proto.Phase_PHASE_DONE {
 		c.wrong.Errorf("the job is in %s at step %d: %s", o.status.GetPhase(), o.status.GetStep(), o.status.GetDetail())
@@ -315,7 +315,7 @@ func (c *cluster) restore(from *proto.CheckpointInfo) {
 		c.wrong.Errorf("restore the checkpoint of step %d: %v", from.GetStep(), err)
 		return
 	}
-	s := c.await(c.ctl, name, progressLimit, func(s *proto.JobStatus) bool { return client.Ended(s.GetPhase()) })
+	s := c.await(c.ctl, name, progressLimit, func(s *proto.JobStatus) bool { return control.Ended(s.GetPhase()) })
 	if s.GetPhase() != proto.Phase_PHASE_DONE || c.calls.ledger == nil && s.GetModelHash() != c.calls.truth.model {
 		c.wrong.Errorf("the job from the checkpoint of step %d is in %s at step %d with the model %s, want %s: %s %s",
 			from.GetStep(), s.GetPhase(), s.GetStep(), s.GetModelHash(), c.calls.truth.model, s.GetDetail(), s.GetError())
@@ -325,12 +325,12 @@ func (c *cluster) restore(from *proto.CheckpointInfo) {
 }
 
 // await watches the job until the condition holds, it ended, or time is up.
-func (c *cluster) await(ctl *client.Control, name string, limit time.Duration, holds func(*proto.JobStatus) bool) (last *proto.JobStatus) {
+func (c *cluster) await(ctl *control.Control, name string, limit time.Duration, holds func(*proto.JobStatus) bool) (last *proto.JobStatus) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	for ctx.Err() == nil {
 		_ = ctl.Watch(ctx, name, func(s *proto.JobStatus) error {
-			if last = s; holds(s) || client.Ended(s.GetPhase()) {
+			if last = s; holds(s) || control.Ended(s.GetPhase()) {
 				cancel()
 			}
 			return nil

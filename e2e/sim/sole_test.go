@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // A sole replica skips its log, so a crash sets it back. It must still pass only through the states of a replicated shard.

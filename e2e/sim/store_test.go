@@ -22,13 +22,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/publish"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/finish"
+	"github.com/fathom-train/fathom/worker/publish"
 )
 
 // These tests run the real exports and the real model store on a volume with faults. The exporter has a cache for the whole
@@ -127,9 +127,9 @@ func (v *volume) must(err error) {
 func (v *volume) ancestry() (names []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	name, _ := os.Readlink(filepath.Join(v.models, export.NewestName)) // there may be none yet
+	name, _ := os.Readlink(filepath.Join(v.models, artifact.NewestName)) // there may be none yet
 	for range 100 {
-		if instead, err := os.ReadFile(filepath.Join(v.models, export.WithdrawnDir, name)); err == nil {
+		if instead, err := os.ReadFile(filepath.Join(v.models, artifact.WithdrawnDir, name)); err == nil {
 			name = strings.TrimSpace(string(instead))
 		}
 	}
@@ -138,7 +138,7 @@ func (v *volume) ancestry() (names []string) {
 		if v.seen[filepath.Base(folder)].hash != "" {
 			continue
 		}
-		if m, err := export.ReadManifest(folder); err == nil {
+		if m, err := artifact.ReadManifest(folder); err == nil {
 			j, err := job.FromJSON(m.Job)
 			v.must(err)
 			p := published{hash: m.StateHash, files: j.Spec.Data.Train}
@@ -174,7 +174,7 @@ func (v *volume) trained() (files []string) {
 }
 
 func (v *volume) load(name string) error {
-	a, err := export.Open(filepath.Join(v.models, name))
+	a, err := artifact.Open(filepath.Join(v.models, name))
 	if err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (v *volume) watch(lasts time.Duration, enough func() bool) bool {
 
 // rollBack withdraws a model in favor of its parent, and tries until that is confirmed.
 func (v *volume) rollBack(ctx context.Context, name, parent string) {
-	for export.Withdraw(ctx, v.models, name, parent) != nil {
+	for artifact.Withdraw(ctx, v.models, name, parent) != nil {
 		<-time.After(time.Second)
 	}
 	v.log.Info("fault: a rollback", "model", name)

@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator"
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/publish"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/publish"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // teamFaults each last until they return.
@@ -115,7 +115,7 @@ func (v *volume) workAsATeam(ctx context.Context, days []string, faulty bool) (h
 	}
 	v.start(v.node(spareServer))
 	for _, name := range names {
-		s := v.await(v.ctl, name, progressLimit, func(s *proto.JobStatus) bool { return client.Ended(s.GetPhase()) })
+		s := v.await(v.ctl, name, progressLimit, func(s *proto.JobStatus) bool { return control.Ended(s.GetPhase()) })
 		if name == "mistyped" && strings.Contains(s.GetError(), "trian.csv") {
 			continue
 		}
@@ -123,7 +123,7 @@ func (v *volume) workAsATeam(ctx context.Context, days []string, faulty bool) (h
 			v.wrong.Errorf("job %s is %s without a kept model: %s", name, s.GetPhase(), s.GetDetail())
 			continue
 		}
-		m, err := artifact.FromCheckpoint(ctx, checkpointOf(s), filepath.Join(v.dir, "exported", name))
+		m, err := trained.FromCheckpoint(ctx, checkpointOf(s), filepath.Join(v.dir, "exported", name))
 		if err != nil || m.StateHash != s.GetModelHash() {
 			v.wrong.Errorf("the model of job %s cannot be exported: %v", name, err)
 		}

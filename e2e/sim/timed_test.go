@@ -16,9 +16,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 var timedScenario = flag.String("sim.timed", "", `print the time of a step in a scenario, such as '{"Workers": 16, "Set": "train.pipeline_depth=1"}'`)

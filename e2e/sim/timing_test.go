@@ -14,8 +14,8 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/compute/random"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/replica"
 	"github.com/fathom-train/fathom/ps/wire"

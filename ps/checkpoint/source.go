@@ -33,7 +33,7 @@ type Source struct {
 	Rows uint64
 }
 
-// artifact is what the manifest of an artifact says of its model; ps/export has it whole.
+// artifact is what the manifest of an artifact says of its model; ps/artifact has it whole.
 type artifact struct {
 	KeyFunction string          `json:"key_function"`
 	StateHash   string          `json:"state_hash"`
@@ -50,7 +50,7 @@ type artifact struct {
 	} `json:"tensors"`
 }
 
-// IsEnsemble reports whether the text of a manifest is that of an ensemble, which ps/export reads.
+// IsEnsemble reports whether the text of a manifest is that of an ensemble, which ps/artifact reads.
 func IsEnsemble(text []byte) bool {
 	var outer struct {
 		Manifest struct {

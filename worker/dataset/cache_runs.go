@@ -5,8 +5,8 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // getAll returns the blocks of the units, and decodes on all cores. Of several errors, it reports the first in the files.

@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // RawSample reads up to so many runs of rows, spread over the split. The batches have no crosses, and their numbers are neither

@@ -3,7 +3,7 @@ package dataset
 import (
 	"context"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // TrainOnHeldOut makes the records of a job's final stage the training split, for good. Nothing may be read meanwhile.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // timed has the records from first to last of a log. Those with an even number are of the guest.

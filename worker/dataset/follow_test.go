@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // TestArrivals: what a follower takes of a folder, under names that a job with the same root can have.

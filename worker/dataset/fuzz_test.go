@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // FuzzCSV: whatever the bytes, records are found and counted the same way when

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // openHeld opens 20,000 records, one of them bad, of which splits are held out.

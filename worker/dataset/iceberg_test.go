@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestIcebergTablesLackTheirDeletedRows(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // The records of a Table are drawn at random, as every n-th could be in step with the data. Whether one is drawn depends on how

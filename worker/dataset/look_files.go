@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // Every record has about the same chance to be looked at, however the records are cut into files. A look reads all files if

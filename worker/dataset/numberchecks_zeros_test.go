@@ -3,7 +3,7 @@ package dataset
 import (
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestOnlyManyZerosThatTrainingLackedAreNamed(t *testing.T) {

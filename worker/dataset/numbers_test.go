@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func tasksData(t *testing.T, format, text string) job.Data {

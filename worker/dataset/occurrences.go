@@ -3,11 +3,11 @@ package dataset
 import (
 	"slices"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/compute/parallel"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // The format of the servers' rows follows from how many values reach min_count. Those are a few in a hundred of a long tail, so

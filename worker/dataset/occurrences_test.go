@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestOccurrencesCountAllThatAJobTrainsOn(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // decodedBlocks are those of a sole worker's first pass, which training need not decode again. The zero value keeps none.

@@ -1,6 +1,6 @@
 package dataset
 
-import "github.com/fathom-train/fathom/coordinator/job"
+import "github.com/fathom-train/fathom/proto/job"
 
 // refusal says which jobs a Notice ends. The zero value ends none.
 type refusal int

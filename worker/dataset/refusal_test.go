@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestDataThatWouldGiveAWrongModelAreRefused(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // TestRecordsWithoutLabelsHaveTheSameKeys, whichever column comes first.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestPaddingIsNoEvent(t *testing.T) {

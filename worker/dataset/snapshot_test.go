@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestASnapshotKeepsLaterFilesOutAndNamesWhatDiffers(t *testing.T) {

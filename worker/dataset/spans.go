@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // datedBytesMax bounds a file that is read only for its times. A coordinator may have no room for more.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestColumnsOfSparseFiles(t *testing.T) {

@@ -1,7 +1,7 @@
 package dataset
 
 import (
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/synthetic"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestTimesInEverySpelling(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestAnOffsetIsRefusedAfterTrainingOnLocalTimes(t *testing.T) {

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // Damage returns what is wrong with each of some models of a store, by name. The error is about reaching the store.
-func (h *Shelf) Damage(ctx context.Context, models string, of ...*export.Entry) (found map[string]error, err error) {
+func (h *Shelf) Damage(ctx context.Context, models string, of ...*artifact.Entry) (found map[string]error, err error) {
 	var files []checkpoint.Base
 	for _, e := range of {
 		files = append(files, e.Files()...)
@@ -34,21 +34,21 @@ func (h *Shelf) Damage(ctx context.Context, models string, of ...*export.Entry) 
 
 // Broken reports whether a store's model of a name is damaged or incomplete.
 func (h *Shelf) Broken(ctx context.Context, models, name string) (bool, error) {
-	m, err := export.ManifestAt(ctx, checkpoint.Join(models, name))
-	if errors.Is(err, export.ErrDamaged) || errors.Is(err, export.ErrNone) {
+	m, err := artifact.ManifestAt(ctx, checkpoint.Join(models, name))
+	if errors.Is(err, artifact.ErrDamaged) || errors.Is(err, artifact.ErrNone) {
 		return true, nil
 	} else if err != nil {
 		return false, err
 	}
-	found, err := h.Damage(ctx, models, &export.Entry{Name: name, Manifest: m})
+	found, err := h.Damage(ctx, models, &artifact.Entry{Name: name, Manifest: m})
 	return len(found) > 0, err
 }
 
 // hashAt is the hash of the artifact at a location; "" when there is none.
 func hashAt(ctx context.Context, location string) (hash string, err error) {
-	err = artifact.WithBucket(ctx, location, func(b checkpoint.Bucket) error {
+	err = trained.WithBucket(ctx, location, func(b checkpoint.Bucket) error {
 		names, err := b.List(ctx, "")
-		if slices.Contains(names, export.ManifestName) {
+		if slices.Contains(names, artifact.ManifestName) {
 			m, err := checkpoint.ReadSource(ctx, b)
 			if err != nil {
 				return err

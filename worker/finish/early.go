@@ -3,10 +3,10 @@ package finish
 import (
 	"context"
 
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // EarlyExplanation explains the model from before a job's final stage while that stage trains, so that Model.Explain has little
@@ -40,7 +40,7 @@ func ExplainEarly(ctx context.Context, s *proto.JobStatus, dataRoot string) *Ear
 
 // explainMeasured explains a job that is not done, whose status lacks the snapshot of its files.
 func (m *Model) explainMeasured(ctx context.Context) error {
-	from, _, err := artifact.NewestCheckpoint(ctx, m.Measured)
+	from, _, err := trained.NewestCheckpoint(ctx, m.Measured)
 	if err != nil {
 		return err
 	}

@@ -11,15 +11,15 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/analysis/gate"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/gate"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // errandKind is what an errand asks for. The message tells it only by which of its fields are set.
@@ -72,7 +72,7 @@ func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 	h.search.Free()
 	defer gemm.SetThreads(gemm.AllThreads()) // the steps take all processors
 	// The node's role may not allow it to write.
-	err := artifact.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
+	err := trained.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 	if err != nil {
 		return fmt.Errorf("it cannot write to the model store: %w", err)
 	}
@@ -99,15 +99,15 @@ func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 
 // sortRange does the part of an export that needs only one range of the checkpoint at a location.
 func sortRange(ctx context.Context, location string, i int) error {
-	return artifact.WithCheckpoint(ctx, location, func(_ string, b checkpoint.Bucket, m *checkpoint.Manifest) error {
+	return trained.WithCheckpoint(ctx, location, func(_ string, b checkpoint.Bucket, m *checkpoint.Manifest) error {
 		if err := checkpoint.Try(ctx, b); err != nil {
 			return fmt.Errorf("it cannot write to the checkpoint: %w", err)
 		}
-		return artifact.InScratch(func(dir string) error {
+		return trained.InScratch(func(dir string) error {
 			if err := os.Mkdir(dir, 0o700); err != nil {
 				return err
 			}
-			return export.SortRange(ctx, b, m, i, dir)
+			return artifact.SortRange(ctx, b, m, i, dir)
 		})
 	})
 }
@@ -128,12 +128,12 @@ func (h *Shelf) explain(ctx context.Context, e *proto.Errand) (err error) {
 	}
 	defer h.mu.Unlock()
 	at := checkpoint.Join(e.GetModels(), e.GetName())
-	var a *export.Artifact
+	var a *artifact.Artifact
 	if !e.GetOnce() {
 		a, err = h.current(ctx, e.GetModels(), m.Result.ModelHash)
 	}
 	if a == nil && err == nil {
-		if a, err = export.OpenSharing(ctx, at, nil); err == nil {
+		if a, err = artifact.OpenSharing(ctx, at, nil); err == nil {
 			defer func() { err = errors.Join(err, a.Close()) }()
 		}
 	}
@@ -149,7 +149,7 @@ func (h *Shelf) explain(ctx context.Context, e *proto.Errand) (err error) {
 
 // StoreResult writes the result beside the model in a store, with the sizes, the budget and the verdict that are there.
 func (m *Model) StoreResult(ctx context.Context, at string) error {
-	manifest, err := export.ManifestAt(ctx, at)
+	manifest, err := artifact.ManifestAt(ctx, at)
 	if err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ func (m *Model) StoreResult(ctx context.Context, at string) error {
 			m.Result.Warnings = append(m.Result.Warnings, w)
 		}
 	}
-	return artifact.WithBucket(ctx, at, func(b checkpoint.Bucket) error {
+	return trained.WithBucket(ctx, at, func(b checkpoint.Bucket) error {
 		return b.Create(ctx, report.ResultFile, func(w io.Writer) error { return report.Write(w, m.Result) })
 	})
 }
@@ -179,7 +179,7 @@ func sameStore(ctx context.Context, e *proto.Errand) error {
 	if e.GetOnce() {
 		sign = e.GetName() + "/" + report.ResultFile
 	}
-	return artifact.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error {
+	return trained.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error {
 		r, err := b.Open(ctx, sign)
 		if err != nil {
 			return fmt.Errorf("it does not reach the model store: %w", err)

@@ -11,18 +11,18 @@ import (
 	"path/filepath"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/analysis/budget"
-	"github.com/fathom-train/fathom/worker/analysis/explain"
-	"github.com/fathom-train/fathom/worker/analysis/gate"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/budget"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/explain"
+	"github.com/fathom-train/fathom/worker/gate"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // Model is the model of a job that is done. The steps add to its result.
@@ -45,7 +45,7 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 	}
 	j.Spec.Data.Root = cmp.Or(dataRoot, j.Spec.Data.Root)
 	r, err := report.New(s)
-	c := gate.Candidate{Job: j, Parts: report.PartsOf(s), Checkpoint: artifact.FinalCheckpoint(s), Measured: s.GetFinalStage().GetMeasured()}
+	c := gate.Candidate{Job: j, Parts: report.PartsOf(s), Checkpoint: trained.FinalCheckpoint(s), Measured: s.GetFinalStage().GetMeasured()}
 	if err == nil && r.Recommender == nil {
 		c.HeldOutAUC = r.HeldOutAUC()
 		if r.FinalStage != nil {
@@ -61,8 +61,8 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 
 // Export writes the model to dir. One with a serving budget comes from its checkpoint, which tells how often values occur,
 // and full writes any other.
-func (m *Model) Export(ctx context.Context, dir string, o budget.Options, full func() (*export.Manifest, error)) (*export.Manifest, error) {
-	written, err := export.ReadManifest(dir)
+func (m *Model) Export(ctx context.Context, dir string, o budget.Options, full func() (*artifact.Manifest, error)) (*artifact.Manifest, error) {
+	written, err := artifact.ReadManifest(dir)
 	switch {
 	case !o.Of(m.Job.Spec.Budget).Serves():
 		written, err = full()
@@ -136,36 +136,36 @@ func (m *Model) Explain(ctx context.Context) {
 	if m.Result.Artifact == nil || !m.Explainable() || m.Early.addTo(ctx, m) {
 		return
 	}
-	m.Unexplained(withArtifact(ctx, m.Result.Artifact.Dir, func(a *export.Artifact) error { return m.explain(ctx, a) }))
+	m.Unexplained(withArtifact(ctx, m.Result.Artifact.Dir, func(a *artifact.Artifact) error { return m.explain(ctx, a) }))
 }
 
 // ExplainWith is Explain with the artifact in dir, which must not have trained on the held-out records.
 func (m *Model) ExplainWith(ctx context.Context, dir string) error {
-	return withArtifact(ctx, dir, func(a *export.Artifact) error { return m.explainBy(ctx, a) })
+	return withArtifact(ctx, dir, func(a *artifact.Artifact) error { return m.explainBy(ctx, a) })
 }
 
-func withArtifact(ctx context.Context, dir string, do func(*export.Artifact) error) error {
-	a, err := export.OpenLazily(ctx, dir)
+func withArtifact(ctx context.Context, dir string, do func(*artifact.Artifact) error) error {
+	a, err := artifact.OpenLazily(ctx, dir)
 	if err != nil {
 		return err
 	}
 	return errors.Join(do(a), a.Close())
 }
 
-func (m *Model) explain(ctx context.Context, exported *export.Artifact) error {
+func (m *Model) explain(ctx context.Context, exported *artifact.Artifact) error {
 	if m.Measured == "" {
 		return m.explainBy(ctx, exported)
 	}
-	return artifact.InScratch(func(dir string) error {
-		if _, err := artifact.FromCheckpoint(ctx, m.Measured, dir); err != nil {
+	return trained.InScratch(func(dir string) error {
+		if _, err := trained.FromCheckpoint(ctx, m.Measured, dir); err != nil {
 			return err
 		}
 		return m.ExplainWith(ctx, dir)
 	})
 }
 
-func (m *Model) explainBy(ctx context.Context, a *export.Artifact) error {
-	trained, err := artifact.ScoringJobOf(a)
+func (m *Model) explainBy(ctx context.Context, a *artifact.Artifact) error {
+	trained, err := trained.ScoringJobOf(a)
 	if err != nil {
 		return err
 	}

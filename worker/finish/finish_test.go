@@ -7,13 +7,13 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/analysis/budget"
-	"github.com/fathom-train/fathom/worker/artifact/untrained"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/budget"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/untrained"
 )
 
 func TestAnErrandIsKnownByItsFields(t *testing.T) {
@@ -50,7 +50,7 @@ spec: {data: {format: csv, train: [a.csv], valid: [b.csv], fields: [{name: user}
 
 func (m *Model) exportUntrained(t *testing.T, o budget.Options) error {
 	dir := filepath.Join(t.TempDir(), "artifact")
-	_, err := m.Export(t.Context(), dir, o, func() (*export.Manifest, error) {
+	_, err := m.Export(t.Context(), dir, o, func() (*artifact.Manifest, error) {
 		return untrained.Write(t.Context(), dir, m.Job, func(func(*dataset.Batch) bool) {})
 	})
 	return err

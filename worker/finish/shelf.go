@@ -13,17 +13,17 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/analysis/budget"
-	"github.com/fathom-train/fathom/worker/analysis/gate"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/budget"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/gate"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // Shelf takes the steps for the models of a store. It keeps two models open, so that a checkpoint is exported once for
@@ -38,7 +38,7 @@ type Shelf struct {
 
 	mu sync.Mutex
 	// published is the model that was last seen to be the newest of its store, and staged the last export that is not in one yet.
-	published *export.Artifact
+	published *artifact.Artifact
 	staged    *staged
 }
 
@@ -59,7 +59,7 @@ type staged struct {
 	models, checkpoint string
 	incremental        bool
 	dir                string
-	model              *export.Artifact // nil until it is needed
+	model              *artifact.Artifact // nil until it is needed
 	remove             func() error
 }
 
@@ -74,7 +74,7 @@ func (h *Shelf) unstage() (err error) {
 	return errors.Join(err, s.remove())
 }
 
-func (h *Shelf) shelve(a *export.Artifact) (err error) {
+func (h *Shelf) shelve(a *artifact.Artifact) (err error) {
 	if h.published != nil {
 		err = h.published.Close()
 	}
@@ -83,18 +83,18 @@ func (h *Shelf) shelve(a *export.Artifact) (err error) {
 }
 
 // newest returns the name and the manifest of a store's newest model; nil if it has none that is sound.
-func (h *Shelf) newest(ctx context.Context, models string) (string, *export.Manifest, error) {
-	name, err := export.Newest(ctx, models)
-	var m *export.Manifest
+func (h *Shelf) newest(ctx context.Context, models string) (string, *artifact.Manifest, error) {
+	name, err := artifact.Newest(ctx, models)
+	var m *artifact.Manifest
 	if err == nil {
-		m, err = export.ManifestAt(ctx, checkpoint.Join(models, name))
+		m, err = artifact.ManifestAt(ctx, checkpoint.Join(models, name))
 	}
 	if errors.As(err, new(*bucket.Error)) && !errors.Is(err, os.ErrNotExist) {
 		return "", nil, err
 	} else if err != nil {
 		return "", nil, ctx.Err()
 	}
-	found, err := h.Damage(ctx, models, &export.Entry{Name: name, Manifest: m})
+	found, err := h.Damage(ctx, models, &artifact.Entry{Name: name, Manifest: m})
 	if found[name] != nil {
 		slog.Warn("the published model is damaged, and the next one is exported whole", "model", name, "error", found[name])
 	}
@@ -105,7 +105,7 @@ func (h *Shelf) newest(ctx context.Context, models string) (string, *export.Mani
 }
 
 // current opens the newest model of a store if that is a full one with a state hash, and returns nil otherwise.
-func (h *Shelf) current(ctx context.Context, models, hash string) (*export.Artifact, error) {
+func (h *Shelf) current(ctx context.Context, models, hash string) (*artifact.Artifact, error) {
 	name, m, err := h.newest(ctx, models)
 	if m == nil || m.StateHash != hash || m.Compact() {
 		return nil, err
@@ -113,8 +113,8 @@ func (h *Shelf) current(ctx context.Context, models, hash string) (*export.Artif
 	if a := h.published; a != nil && reflect.DeepEqual(a.Manifest, m) {
 		return a, nil
 	}
-	a, err := export.OpenSharing(ctx, checkpoint.Join(models, name), h.published)
-	if errors.Is(err, export.ErrDamaged) {
+	a, err := artifact.OpenSharing(ctx, checkpoint.Join(models, name), h.published)
+	if errors.Is(err, artifact.ErrDamaged) {
 		slog.Warn("the published model is damaged, and the next one is exported whole", "error", err)
 		return nil, nil
 	}
@@ -137,16 +137,16 @@ func (h *Shelf) stage(ctx context.Context, models, from string) (*staged, error)
 	if err := h.unstage(); err != nil {
 		return nil, err
 	}
-	m, _, err := artifact.NewestCheckpoint(ctx, from)
+	m, _, err := trained.NewestCheckpoint(ctx, from)
 	if err != nil {
 		return nil, err
 	}
-	j, err := artifact.CheckpointJob(m, nil)
+	j, err := trained.CheckpointJob(m, nil)
 	if err != nil {
 		return nil, err
 	}
 	var name string
-	var since *export.Manifest
+	var since *artifact.Manifest
 	if m.Incremental() && j.Spec.From != nil {
 		before, err := h.current(ctx, models, j.Spec.From.StateHash) // opening it checks what the export is to build on
 		if err != nil {
@@ -162,10 +162,10 @@ func (h *Shelf) stage(ctx context.Context, models, from string) (*staged, error)
 		since = nil
 	}
 	s := &staged{models: models, checkpoint: from, incremental: since != nil}
-	if s.dir, s.remove, err = artifact.Scratch(); err != nil {
+	if s.dir, s.remove, err = trained.Scratch(); err != nil {
 		return nil, err
 	}
-	if _, err := artifact.Incrementally(ctx, from, s.dir, name, since); err != nil {
+	if _, err := trained.Incrementally(ctx, from, s.dir, name, since); err != nil {
 		return nil, errors.Join(err, s.remove())
 	}
 	h.staged = s
@@ -173,9 +173,9 @@ func (h *Shelf) stage(ctx context.Context, models, from string) (*staged, error)
 }
 
 // open opens the export, unless it is open.
-func (h *Shelf) open(ctx context.Context, s *staged) (_ *export.Artifact, err error) {
+func (h *Shelf) open(ctx context.Context, s *staged) (_ *artifact.Artifact, err error) {
 	if s.model == nil {
-		s.model, err = export.OpenSharing(ctx, s.dir, h.published)
+		s.model, err = artifact.OpenSharing(ctx, s.dir, h.published)
 	}
 	return s.model, err
 }
@@ -205,7 +205,7 @@ func (h *Shelf) Judge(ctx context.Context, e *proto.Errand, elsewhere bool) (v *
 			c.Replaces = checkpoint.Join(models, name)
 		}
 	}
-	c.Open = func(ctx context.Context, location string) (*export.Artifact, error) {
+	c.Open = func(ctx context.Context, location string) (*artifact.Artifact, error) {
 		if location != c.Checkpoint {
 			return h.current(ctx, models, c.Job.Spec.From.Published().StateHash)
 		}
@@ -253,7 +253,7 @@ func (h *Shelf) Add(ctx context.Context, e *proto.Errand, repair bool) (err erro
 	if err != nil {
 		return err
 	}
-	m, _, err := artifact.NewestCheckpoint(ctx, from)
+	m, _, err := trained.NewestCheckpoint(ctx, from)
 	if there != "" && (fault.IsInput(err) || checkpoint.Lost(err)) {
 		return nil // the model has outlived its checkpoint
 	}
@@ -263,10 +263,10 @@ func (h *Shelf) Add(ctx context.Context, e *proto.Errand, repair bool) (err erro
 	if there != "" {
 		return fmt.Errorf("%s has another model, with the hash %s", to, there)
 	}
-	if j, err := artifact.CheckpointJob(m, nil); err != nil {
+	if j, err := trained.CheckpointJob(m, nil); err != nil {
 		return err
 	} else if j.Spec.Budget.Serves() {
-		return artifact.InScratch(func(dir string) error {
+		return trained.InScratch(func(dir string) error {
 			if _, err := budget.Export(dataset.Snapshot(m.Snapshot).Pin(ctx), from, dir, budget.Options{Root: h.DataRoot, Keep: true}); err != nil {
 				return err
 			}
@@ -280,7 +280,7 @@ func (h *Shelf) Add(ctx context.Context, e *proto.Errand, repair bool) (err erro
 	if err := s.store(ctx, to, once); err != nil {
 		return err
 	}
-	var a *export.Artifact
+	var a *artifact.Artifact
 	switch {
 	case once:
 	case bucket.IsURL(to):
@@ -288,7 +288,7 @@ func (h *Shelf) Add(ctx context.Context, e *proto.Errand, repair bool) (err erro
 			s.model = nil // its files are deleted, and last while they are open
 		}
 	default:
-		a, err = export.OpenSharing(ctx, to, h.published) // the temporary directory may be in memory
+		a, err = artifact.OpenSharing(ctx, to, h.published) // the temporary directory may be in memory
 	}
 	if err != nil {
 		return err
@@ -306,22 +306,22 @@ func (s *staged) store(ctx context.Context, to string, once bool) error {
 		if err := sweep(l.Path); err != nil {
 			return err
 		}
-		return export.Link(s.dir, l.Path)
+		return artifact.Link(s.dir, l.Path)
 	}
-	if err := export.Store(ctx, s.dir, to); err != nil {
+	if err := artifact.Store(ctx, s.dir, to); err != nil {
 		return err
 	}
-	m, err := export.ReadManifest(s.dir)
+	m, err := artifact.ReadManifest(s.dir)
 	if err != nil || m.Compact() || !once && !worthComparing(m) {
 		return err
 	}
 	// Servers that have the newest model so far copy only what changes now.
-	before, err := export.Locate(ctx, s.models)
-	if errors.Is(err, export.ErrNone) || !once && (before >= to || l.Scheme == "file") { // the latter in a repair
+	before, err := artifact.Locate(ctx, s.models)
+	if errors.Is(err, artifact.ErrNone) || !once && (before >= to || l.Scheme == "file") { // the latter in a repair
 		return nil
 	}
 	if err == nil {
-		_, err = export.StoreChanges(ctx, s.dir, to, before)
+		_, err = artifact.StoreChanges(ctx, s.dir, to, before)
 	}
 	if err != nil {
 		slog.Warn("servers have to copy the whole model", "model", to, "error", err)
@@ -334,7 +334,7 @@ const comparedBytes = 64 << 20
 
 // worthComparing reports whether reading a follower's model and the one before may save servers a copy. A large model
 // is whole because much has changed or a whole one is due, or because it has frozen vectors.
-func worthComparing(m *export.Manifest) bool {
+func worthComparing(m *artifact.Manifest) bool {
 	var bytes int64
 	for _, t := range m.Tables {
 		bytes += t.Bytes

@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestTheLossIsThatOfTheCalibratedLogit(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // laneOf returns the loss and all gradients of a lane of n samples.

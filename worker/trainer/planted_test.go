@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
@@ -55,7 +55,7 @@ func plantedWidths(t *testing.T, supernet string, strategies []string) {
 			t.Fatal(err)
 		}
 		for _, name := range strategies {
-			s := searched(t, tr, cl.steps(), search.Config{Strategy: name, Seed: uint64(seed), Generations: 10, Budget: search.Budget{Fraction: 0.35}}, space)
+			s := searched(t, tr, cl.steps(), strategy.Config{Strategy: name, Seed: uint64(seed), Generations: 10, Budget: strategy.Budget{Fraction: 0.35}}, space)
 			found[name] = append(found[name], *s.Report(survey).PlantedCorrelation)
 		}
 	}
@@ -65,14 +65,14 @@ func plantedWidths(t *testing.T, supernet string, strategies []string) {
 }
 
 // searched runs a search over a supernet to its end.
-func searched(t *testing.T, tr *trainer.Trainer, version uint64, c search.Config, space search.Space) *search.Search {
+func searched(t *testing.T, tr *trainer.Trainer, version uint64, c strategy.Config, space strategy.Space) *strategy.Search {
 	t.Helper()
-	s, err := search.New(c, space)
+	s, err := strategy.New(c, space)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for open := s.Ask(); len(open) > 0; open = s.Ask() {
-		var scores []search.Score
+		var scores []strategy.Score
 		for len(scores) < len(open) {
 			some := open[len(scores):min(len(open), len(scores)+64)]
 			all, err := tr.EvaluateCandidates(context.Background(), "valid", version, 0, 20000, s.Request(some))
@@ -81,7 +81,7 @@ func searched(t *testing.T, tr *trainer.Trainer, version uint64, c search.Config
 			}
 			for _, a := range all {
 				r := eval.Merge([]*eval.Accumulator{a})
-				scores = append(scores, search.Score{AUC: r.AUC, LogLoss: r.LogLoss})
+				scores = append(scores, strategy.Score{AUC: r.AUC, LogLoss: r.LogLoss})
 			}
 		}
 		if err := s.Tell(scores); err != nil {

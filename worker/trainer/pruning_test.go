@@ -7,8 +7,8 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/supernet"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -61,8 +61,8 @@ func TestCandidatesAreScoredWithoutTheirDroppedRows(t *testing.T) {
 		}
 	}
 	split, _ := cl.data.Split("valid")
-	none := search.NewCandidate(make([]int, 6))
-	o := space.Request([]search.Candidate{space.Largest(), space.Smallest(), space.Largest()}, 1)
+	none := strategy.NewCandidate(make([]int, 6))
+	o := space.Request([]strategy.Candidate{space.Largest(), space.Smallest(), space.Largest()}, 1)
 	o.Candidates[1] = o.Candidates[0] // full widths, the fewest rows
 	all := []float32{9, 9, 9, 9, 9, 9}
 	o.Candidates, o.Above = append(o.Candidates, o.Candidates[0], none), append(o.Above, all, o.Above[0])
@@ -84,7 +84,7 @@ func TestCandidatesAreScoredWithoutTheirDroppedRows(t *testing.T) {
 	if text(got[3]) != text(got[4]) {
 		t.Error("without any rows the model is not that of width 0")
 	}
-	for _, bad := range []search.ScoreRequest{{Candidates: o.Candidates, Above: o.Above[:1], Share: 1}, {Candidates: o.Candidates[:1], Above: [][]float32{{1}}, Share: 1}} {
+	for _, bad := range []strategy.ScoreRequest{{Candidates: o.Candidates, Above: o.Above[:1], Share: 1}, {Candidates: o.Candidates[:1], Above: [][]float32{{1}}, Share: 1}} {
 		if _, err := tr.EvaluateCandidates(ctx, "valid", cl.steps(), 0, 10, bad); err == nil {
 			t.Error("rows of another number of candidates or tables were taken")
 		}

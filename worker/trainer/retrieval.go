@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/compute/parallel"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/internal/huge"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // InBatch is the loss of a retrieval task on batches. It is for one goroutine.

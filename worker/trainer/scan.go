@@ -6,9 +6,9 @@ import (
 	"iter"
 
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/compute/parallel"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // evalRows is how many samples are scored at once. A sample's score does not

@@ -6,8 +6,8 @@ import (
 
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // Every thread that scores has a network with buffers of its own, so their number is bounded, and about their memory. One that

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestLongHistoriesAreScoredByFewerThreads(t *testing.T) {

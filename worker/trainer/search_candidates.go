@@ -10,13 +10,13 @@ import (
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/supernet"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 )
 
 // EvaluateCandidates scores the ordered share of rows [lo, hi) of a split with the
 // supernet as it was at the version, once for every candidate: the width of every
 // table. Rows are pulled once for all of them.
-func (t *Trainer) EvaluateCandidates(ctx context.Context, split string, version uint64, lo, hi int64, o search.ScoreRequest) ([]*eval.Accumulator, error) {
+func (t *Trainer) EvaluateCandidates(ctx context.Context, split string, version uint64, lo, hi int64, o strategy.ScoreRequest) ([]*eval.Accumulator, error) {
 	if err := t.checkRequest(o); err != nil {
 		return nil, err
 	}
@@ -65,13 +65,13 @@ func (t *Trainer) EvaluateCandidates(ctx context.Context, split string, version 
 
 // candidates is what all threads need to score those of an order.
 type candidates struct {
-	search.ScoreRequest
+	strategy.ScoreRequest
 	// dropped has by candidate and field the dimensions that it does not see, and gates is for sampleGates.scored.
 	dropped [][][]int
 	gates   []float32
 }
 
-func (t *Trainer) newCandidates(o search.ScoreRequest) (_ *candidates, err error) {
+func (t *Trainer) newCandidates(o strategy.ScoreRequest) (_ *candidates, err error) {
 	all := &candidates{ScoreRequest: o}
 	for i := range o.Candidates {
 		all.dropped = append(all.dropped, t.search.super.dropped(o, i))
@@ -134,7 +134,7 @@ func (t *Trainer) drop(s *slot, dims [][]int) {
 }
 
 // checkRequest refuses an order that does not fit the job's tables.
-func (t *Trainer) checkRequest(o search.ScoreRequest) error {
+func (t *Trainer) checkRequest(o strategy.ScoreRequest) error {
 	if t.search.super == nil {
 		return fmt.Errorf("job %s trains no supernet", t.cfg.Job.Metadata.Name)
 	}
@@ -167,7 +167,7 @@ func (t *Trainer) checkRequest(o search.ScoreRequest) error {
 }
 
 // dropped are the dimensions that a candidate of an order does not see, by field.
-func (p *super) dropped(o search.ScoreRequest, candidate int) [][]int {
+func (p *super) dropped(o strategy.ScoreRequest, candidate int) [][]int {
 	var all [][]int
 	for _, table := range p.tables {
 		var dims []int

@@ -2,7 +2,7 @@ package trainer
 
 import (
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 )
 
 // roundings is a stage of the rows, the last one: candidates that say in which format a table
@@ -29,7 +29,7 @@ func (t *Trainer) addRoundings() {
 }
 
 // storedAs is how a candidate of a request would be stored, by table.
-func storedAs(o search.ScoreRequest, candidate int) []stored {
+func storedAs(o strategy.ScoreRequest, candidate int) []stored {
 	all := make([]stored, len(o.Precisions[candidate]))
 	for table, precision := range o.Precisions[candidate] {
 		all[table] = stored{precision: precision, width: o.Candidates[candidate].Width(table)}

@@ -6,18 +6,18 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 )
 
 // A candidate is scored with the weights that its winner would be stored with.
 func TestCandidatesAreScoredAsTheyWouldBeStored(t *testing.T) {
 	cl := trained(t, "spec.search={sampling: none, precisions: [int4, int2]}")
 	split, _ := cl.data.Split("valid")
-	full, narrow := search.NewCandidate([]int{4, 4, 4, 4, 4, 4}), search.NewCandidate([]int{1, 2, 3, 4, 1, 1})
+	full, narrow := strategy.NewCandidate([]int{4, 4, 4, 4, 4, 4}), strategy.NewCandidate([]int{1, 2, 3, 4, 1, 1})
 	each := func(precision string) []string {
 		return []string{precision, precision, precision, precision, precision, precision}
 	}
-	request := search.ScoreRequest{Candidates: []search.Candidate{narrow, full, full, full}, Precisions: [][]string{each(embedding.Int2), each(embedding.Int4), each(embedding.F32), each(embedding.Int2)}, Share: 1}
+	request := strategy.ScoreRequest{Candidates: []strategy.Candidate{narrow, full, full, full}, Precisions: [][]string{each(embedding.Int2), each(embedding.Int4), each(embedding.F32), each(embedding.Int2)}, Share: 1}
 	all, err := cl.trainer(t).EvaluateCandidates(context.Background(), "valid", cl.steps(), 0, split.Rows(), request)
 	if err != nil {
 		t.Fatal(err)

@@ -10,8 +10,8 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/compute/supernet"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // clusterRows is about how many samples of the validation split are grouped.
@@ -157,7 +157,7 @@ func (c *sampleGates) mask(x []float32) {
 }
 
 // numbers are the gates of clusters as the mask tensor has them.
-func (c *sampleGates) numbers(clusters []search.Cluster) ([]float32, error) {
+func (c *sampleGates) numbers(clusters []strategy.Cluster) ([]float32, error) {
 	if len(clusters) != c.clusters {
 		return nil, fmt.Errorf("%d clusters of samples, the job has %d", len(clusters), c.clusters)
 	}
@@ -174,7 +174,7 @@ func (c *sampleGates) numbers(clusters []search.Cluster) ([]float32, error) {
 // cluster groups samples of the validation split, evenly taken, by the gates that they
 // have open at the version. shares has for every field and dimension the share of the
 // samples that have it open, 0 when no cluster does.
-func (t *Trainer) cluster(ctx context.Context, version uint64) (clusters []search.Cluster, shares []float32, err error) {
+func (t *Trainer) cluster(ctx context.Context, version uint64) (clusters []strategy.Cluster, shares []float32, err error) {
 	c := t.search.sampleGates
 	split, ok := t.cfg.Data.Split("valid")
 	if !ok {
@@ -210,7 +210,7 @@ func (t *Trainer) cluster(ctx context.Context, version uint64) (clusters []searc
 	shares = make([]float32, c.gates)
 	n := max(1, len(samples)/len(c.bits))
 	for i, centre := range centres {
-		clusters = append(clusters, search.Cluster{Samples: sizes[i], Open: centre})
+		clusters = append(clusters, strategy.Cluster{Samples: sizes[i], Open: centre})
 		for g := range shares {
 			if sizes[i] > 0 && centre[g/64]>>(g%64)&1 == 1 {
 				shares[g] = float32(float64(counts[g]) / float64(n))

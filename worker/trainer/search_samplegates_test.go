@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/supernet"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/client"
 )
 
@@ -27,10 +27,10 @@ func halves(fields int, first bool) []float32 {
 	return open
 }
 
-func clustersOf(open []float32, n int) (all []search.Cluster) {
+func clustersOf(open []float32, n int) (all []strategy.Cluster) {
 	size := len(open) / n
 	for i := range n {
-		c := search.Cluster{Open: make([]uint64, supernet.Words(size))}
+		c := strategy.Cluster{Open: make([]uint64, supernet.Words(size))}
 		supernet.Pack(c.Open, open[i*size:(i+1)*size])
 		all = append(all, c)
 	}
@@ -49,7 +49,7 @@ func TestGatesOfSamplesAreTheSameForAnyCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var parts []*search.Survey
+	var parts []*strategy.Survey
 	for i := range 3 {
 		s, err := other.trainer(t).Survey(ctx, other.steps(), i)
 		if err != nil {
@@ -57,7 +57,7 @@ func TestGatesOfSamplesAreTheSameForAnyCluster(t *testing.T) {
 		}
 		parts = append(parts, s)
 	}
-	merged, err := search.Merge(parts)
+	merged, err := strategy.Merge(parts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,10 +101,10 @@ func TestCandidatesAreScoredByClusters(t *testing.T) {
 	cl := trained(t, sampleGatesJob, "spec.search.gates.clusters=2", "spec.search.gates.warmup=1")
 	tr := cl.trainer(t)
 	split, _ := cl.data.Split("valid")
-	full, half := search.NewCandidate([]int{4, 4, 4, 4, 4, 4}), search.NewCandidate([]int{2, 2, 2, 2, 2, 2})
-	score := func(open []float32, c search.Candidate, dims ...int) []byte {
+	full, half := strategy.NewCandidate([]int{4, 4, 4, 4, 4, 4}), strategy.NewCandidate([]int{2, 2, 2, 2, 2, 2})
+	score := func(open []float32, c strategy.Candidate, dims ...int) []byte {
 		t.Helper()
-		o := search.ScoreRequest{Candidates: []search.Candidate{c}, Share: 1, Clusters: clustersOf(open, 2), Dims: [][][]int{{dims, dims, dims, dims, dims, dims}}}
+		o := strategy.ScoreRequest{Candidates: []strategy.Candidate{c}, Share: 1, Clusters: clustersOf(open, 2), Dims: [][][]int{{dims, dims, dims, dims, dims, dims}}}
 		all, err := tr.EvaluateCandidates(ctx, "valid", cl.steps(), 0, split.Rows(), o)
 		if err != nil {
 			t.Fatal(err)
@@ -124,8 +124,8 @@ func TestCandidatesAreScoredByClusters(t *testing.T) {
 			t.Errorf("the cluster with dimensions %v is scored with all", c.dims)
 		}
 	}
-	for _, bad := range [][]search.Cluster{nil, clustersOf(none, 4), {{Open: []uint64{1, 2}}, {Open: []uint64{1}}}} {
-		if _, err := tr.EvaluateCandidates(ctx, "valid", cl.steps(), 0, 10, search.ScoreRequest{Candidates: []search.Candidate{full}, Share: 1, Clusters: bad}); err == nil {
+	for _, bad := range [][]strategy.Cluster{nil, clustersOf(none, 4), {{Open: []uint64{1, 2}}, {Open: []uint64{1}}}} {
+		if _, err := tr.EvaluateCandidates(ctx, "valid", cl.steps(), 0, 10, strategy.ScoreRequest{Candidates: []strategy.Candidate{full}, Share: 1, Clusters: bad}); err == nil {
 			t.Errorf("clusters %v were taken", bad)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/fathom-train/fathom/compute/supernet"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // softGates is a stage of the input: learned factors of the dimensions of every field. They

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 )
 
 // Gates are trained on the validation split, by whichever workers and shards, only
@@ -82,9 +82,9 @@ func TestGatesOfDimensions(t *testing.T) {
 	}
 
 	split, _ := cl.data.Split("valid")
-	widths := search.NewCandidate([]int{2, 2, 2, 2, 2, 2})
+	widths := strategy.NewCandidate([]int{2, 2, 2, 2, 2, 2})
 	dims := func(d ...int) [][]int { return [][]int{d, d, d, d, d, d} }
-	score := func(o search.ScoreRequest) []string {
+	score := func(o strategy.ScoreRequest) []string {
 		t.Helper()
 		o.Share = 1
 		all, err := tr.EvaluateCandidates(ctx, "valid", cl.steps(), 0, split.Rows(), o)
@@ -97,13 +97,13 @@ func TestGatesOfDimensions(t *testing.T) {
 		}
 		return text
 	}
-	prefix := score(search.ScoreRequest{Candidates: []search.Candidate{widths}})
-	single := score(search.ScoreRequest{Candidates: []search.Candidate{widths, widths, widths}, Dims: [][][]int{dims(0, 1), dims(1, 3), dims(0, 1)}})
+	prefix := score(strategy.ScoreRequest{Candidates: []strategy.Candidate{widths}})
+	single := score(strategy.ScoreRequest{Candidates: []strategy.Candidate{widths, widths, widths}, Dims: [][][]int{dims(0, 1), dims(1, 3), dims(0, 1)}})
 	if single[0] != prefix[0] || single[2] != prefix[0] || single[1] == prefix[0] {
 		t.Error("dimensions 0 and 1 are not the prefix of width 2, or 1 and 3 are")
 	}
 	for _, bad := range [][][][]int{{dims(0)[:2]}, {dims(0), dims(0)}} {
-		if _, err := tr.EvaluateCandidates(ctx, "valid", cl.steps(), 0, 10, search.ScoreRequest{Candidates: []search.Candidate{widths}, Share: 1, Dims: bad}); err == nil {
+		if _, err := tr.EvaluateCandidates(ctx, "valid", cl.steps(), 0, 10, strategy.ScoreRequest{Candidates: []strategy.Candidate{widths}, Share: 1, Dims: bad}); err == nil {
 			t.Errorf("dimensions %v of one candidate for six tables were taken", bad)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 )
 
 const supernetJob = `spec.search={pruning: {learning_rate: 0.1, weight: 0.01}}`
@@ -53,8 +53,8 @@ func TestCandidatesAreScoredAsPrefixesOfTheSupernet(t *testing.T) {
 	cl.trainAll(t, [][]int{{0, 1, 2, 3}}, cl.steps())
 	tr := cl.trainer(t)
 	split, _ := cl.data.Split("valid")
-	full, none := search.NewCandidate([]int{4, 4, 4, 4, 4, 4}), search.NewCandidate([]int{1, 2, 3, 4, 1, 1})
-	order := search.ScoreRequest{Candidates: []search.Candidate{none, full, none}, Share: 1}
+	full, none := strategy.NewCandidate([]int{4, 4, 4, 4, 4, 4}), strategy.NewCandidate([]int{1, 2, 3, 4, 1, 1})
+	order := strategy.ScoreRequest{Candidates: []strategy.Candidate{none, full, none}, Share: 1}
 	all, err := tr.EvaluateCandidates(context.Background(), "valid", cl.steps(), 0, split.Rows(), order)
 	if err != nil {
 		t.Fatal(err)
@@ -69,10 +69,10 @@ func TestCandidatesAreScoredAsPrefixesOfTheSupernet(t *testing.T) {
 	if !bytes.Equal(all[0].Append(nil), all[2].Append(nil)) || bytes.Equal(all[0].Append(nil), whole.Append(nil)) {
 		t.Error("equal candidates differ, or different ones do not")
 	}
-	if _, err := tr.EvaluateCandidates(context.Background(), "valid", cl.steps(), 0, 10, search.ScoreRequest{Candidates: []search.Candidate{search.NewCandidate([]int{1})}, Share: 1}); err == nil {
+	if _, err := tr.EvaluateCandidates(context.Background(), "valid", cl.steps(), 0, 10, strategy.ScoreRequest{Candidates: []strategy.Candidate{strategy.NewCandidate([]int{1})}, Share: 1}); err == nil {
 		t.Error("a candidate of one width for six tables was scored")
 	}
-	if _, err := newCluster(t, parse(t), 1).trainer(t).EvaluateCandidates(context.Background(), "valid", 0, 0, 10, search.ScoreRequest{Share: 1}); err == nil {
+	if _, err := newCluster(t, parse(t), 1).trainer(t).EvaluateCandidates(context.Background(), "valid", 0, 0, 10, strategy.ScoreRequest{Share: 1}); err == nil {
 		t.Error("a job without a search scored candidates")
 	}
 }
@@ -100,7 +100,7 @@ func TestEveryWidthIsTrained(t *testing.T) {
 func TestAShareOfTheRowsIsScored(t *testing.T) {
 	cl := newCluster(t, parse(t, supernetJob, "spec.data.synthetic.valid_rows=9000"), 2)
 	tr := cl.trainer(t)
-	order := search.ScoreRequest{Candidates: []search.Candidate{search.NewCandidate([]int{1, 2, 3, 4, 1, 1})}, Share: 0.3}
+	order := strategy.ScoreRequest{Candidates: []strategy.Candidate{strategy.NewCandidate([]int{1, 2, 3, 4, 1, 1})}, Share: 0.3}
 	scored := func(from ...int64) eval.Result {
 		var all []*eval.Accumulator
 		for i, lo := range from[:len(from)-1] {

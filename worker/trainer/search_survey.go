@@ -8,7 +8,7 @@ import (
 	"github.com/fathom-train/fathom/compute/exact"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/supernet"
-	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/compute/supernet/strategy"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -18,12 +18,12 @@ const gramMax = 1 << 18
 // Survey reports what a search goes by after the supernet is trained (phase SURVEYING): of every
 // table the rows that one shard (its place in the routes) holds at the version, those that the
 // thresholds keep, and what thresholds and gates have learned.
-func (t *Trainer) Survey(ctx context.Context, version uint64, at int) (*search.Survey, error) {
+func (t *Trainer) Survey(ctx context.Context, version uint64, at int) (*strategy.Survey, error) {
 	p := t.search.super
 	if p == nil {
 		return nil, fmt.Errorf("job %s trains no supernet", t.cfg.Job.Metadata.Name)
 	}
-	s := &search.Survey{Tables: make([]search.TableSurvey, len(t.plan.Tables)), ByDimension: t.cfg.Job.Spec.Search.ByDimension()}
+	s := &strategy.Survey{Tables: make([]strategy.TableSurvey, len(t.plan.Tables)), ByDimension: t.cfg.Job.Spec.Search.ByDimension()}
 	if err := t.surveyTensors(ctx, version, s); err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (t *Trainer) Survey(ctx context.Context, version uint64, at int) (*search.S
 
 // surveyRow counts a row, which it may change, of a table whose rows share limits;
 // instead: it is the one that dropped rows read as.
-func (p *super) surveyRow(of *search.TableSurvey, limits, row []float32, instead bool) {
+func (p *super) surveyRow(of *strategy.TableSurvey, limits, row []float32, instead bool) {
 	of.Rows++
 	if instead {
 		of.Kept++ // whatever its norm
@@ -78,7 +78,7 @@ func (p *super) surveyRow(of *search.TableSurvey, limits, row []float32, instead
 	}
 	of.Kept++
 	if p.uses != nil {
-		of.Classes[search.Class(p.norm.Importance(e, row[len(row)-supernet.Uses:]))]++
+		of.Classes[strategy.Class(p.norm.Importance(e, row[len(row)-supernet.Uses:]))]++
 	}
 	for k, v := range e {
 		of.Moments[k].Add(float64(v) * float64(v))
@@ -87,7 +87,7 @@ func (p *super) surveyRow(of *search.TableSurvey, limits, row []float32, instead
 }
 
 // surveyTensors sets the thresholds that rows share, and the soft gates.
-func (t *Trainer) surveyTensors(ctx context.Context, version uint64, s *search.Survey) (err error) {
+func (t *Trainer) surveyTensors(ctx context.Context, version uint64, s *strategy.Survey) (err error) {
 	p := t.search.super
 	if h := p.thresholds; h != nil && h.tensor >= 0 {
 		if s.Thresholds, err = t.tensor(ctx, version, h.tensor); err != nil {
@@ -117,7 +117,7 @@ func (t *Trainer) surveyTensors(ctx context.Context, version uint64, s *search.S
 // surveyGates sets what the gates of samples have learned: the clusters, and for every table and
 // dimension the share of the samples that have it open, of fields that share a table the
 // largest.
-func (t *Trainer) surveyGates(ctx context.Context, version uint64, s *search.Survey) error {
+func (t *Trainer) surveyGates(ctx context.Context, version uint64, s *strategy.Survey) error {
 	clusters, shares, err := t.cluster(ctx, version)
 	if err != nil {
 		return err

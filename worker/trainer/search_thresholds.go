@@ -5,7 +5,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/supernet"
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // thresholds is a stage of the rows, what those of a supernet are pruned by. Some of their numbers are

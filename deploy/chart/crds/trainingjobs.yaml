@@ -1,4 +1,4 @@
-# Generated from the schema of job files by go test ./cmd/internal/platform/operator -update
+# Generated from the schema of job files by go test ./deploy/kube/operator -update
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

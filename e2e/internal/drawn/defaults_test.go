@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // withRecipe calls test with drawn jobs that have the newest defaults, and with facts about data of many sizes.

@@ -24,7 +24,7 @@ func TestOnlyReportsDependOnTheArchitecture(t *testing.T) {
 	var (
 		differs = regexp.MustCompile(`\sFN?M(ADD|SUB)[SD]\s|CALL math\.(arch)?(?i:exp|log|pow\(|a?sin|a?cos|a?tan|erf|cbrt|hypot|l?gamma)`)
 		// What these compute is shown to people, or sizes a cluster, and reaches no model.
-		reports = regexp.MustCompile(`^(cmd/cli|cmd/internal/(reporting|platform|analysis/(bench|diagnose)|training/chaos)|deploy|coordinator/(report|internal/cost)|proto/text/show)[./]`)
+		reports = regexp.MustCompile(`^(cmd/cli|cmd/internal/(show|process|bench|diagnose|chaos)|deploy|worker/report|proto/(job/cost|text/show))[./]`)
 		// These fuse on purpose, as the vector code of all architectures does.
 		fused = regexp.MustCompile(`^compute/(kernel\.FMA\(|gemm\.(chains|tilePortable\(|row\())`)
 	)

@@ -15,13 +15,13 @@ var unfenced = map[string]string{
 	"ps/bucket/fence.go":                      "the fence itself",
 	"ps/internal/durable":                     "a folder is opened to sync it",
 	"ps/checkpoint/lock.go":                   "the folder has been checked, and no link is followed",
-	"ps/export/write.go":                      "a folder is opened to sync it",
+	"ps/artifact/write.go":                    "a folder is opened to sync it",
 	"coordinator/store":                       "etcd's own certificates",
 	"coordinator/internal/tracetest":          "tests",
 	"worker/waiting.go":                       "a folder is only probed",
-	"worker/analysis/budget/census.go":        "scratch files",
-	"worker/analysis/budget/compact.go":       "scratch files",
-	"worker/artifact/write.go":                "the folder that a command exports to",
+	"worker/budget/census.go":                 "scratch files",
+	"worker/budget/compact.go":                "scratch files",
+	"worker/trained/write.go":                 "the folder that a command exports to",
 	"worker/finish/finish.go":                 "the same",
 	"worker/finish/shelf.go":                  "scratch files",
 	"worker/dataset/write.go":                 "the output of a command",
@@ -40,8 +40,8 @@ var unfenced = map[string]string{
 // not see. A path that has forgotten to take the fence along fails TestColleaguesShareACluster.
 func TestJobsOpenFilesThroughTheirFence(t *testing.T) {
 	wanted := map[string][]string{
-		"os":                 {"Open", "OpenFile", "ReadFile", "DirFS", "OpenRoot", "OpenInRoot"},
-		module + "ps/export": {"Open", "ReadManifest"},
+		"os":                   {"Open", "OpenFile", "ReadFile", "DirFS", "OpenRoot", "OpenInRoot"},
+		module + "ps/artifact": {"Open", "ReadManifest"},
 	}
 	needed := map[string]bool{}
 	for _, p := range listPackages(t) {

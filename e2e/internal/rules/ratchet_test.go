@@ -22,7 +22,7 @@ var update = flag.Bool("update", false, "write today's numbers to "+ratchetFile)
 
 // followerAndGate are the packages that decide what becomes of a day's data, with those below them.
 var followerAndGate = []string{
-	"coordinator/internal/chain", "coordinator/internal/continuous", "coordinator/internal/history", "worker/analysis/gate",
+	"coordinator/follower/chain", "coordinator/follower", "worker/publish/history", "worker/gate",
 }
 
 // The rows of the tables in the reference pages, which are generated from the code.

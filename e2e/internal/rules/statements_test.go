@@ -6,6 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"maps"
 	"math"
 	"path/filepath"
 	"reflect"
@@ -24,7 +25,7 @@ func TestAddedLinesHaveOneStatementEach(t *testing.T) {
 	for name := range strings.Lines(git(t, "ls-files", "--others", "--exclude-standard", "--", "*.go")) {
 		added[strings.TrimSpace(name)] = []span{{1, math.MaxInt}}
 	}
-	for _, name := range sortedKeys(added) {
+	for _, name := range slices.Sorted(maps.Keys(added)) {
 		set := token.NewFileSet()
 		file, err := parser.ParseFile(set, filepath.Join(root, name), nil, parser.ParseComments)
 		if err != nil {

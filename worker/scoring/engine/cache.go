@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/scoring/internal/mapped"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // ErrDamaged is wrapped by the errors of a model whose table cache is damaged. Opening the model again repairs the cache.
@@ -27,9 +27,9 @@ func OpenCached(ctx context.Context, location, dir string, log *slog.Logger) (*M
 
 func (l Loader) openCached(ctx context.Context, location string, dir mapped.Dir, before *tables) (*Model, error) {
 	c := &cache{dir: dir, closed: make(chan struct{})}
-	var all *artifact.Models
+	var all *trained.Models
 	err := c.guard(func() (err error) {
-		all, err = artifact.OpenWith(ctx, location, c.openArtifact)
+		all, err = trained.OpenWith(ctx, location, c.openArtifact)
 		return err
 	})
 	if err != nil {
@@ -61,10 +61,10 @@ func (c *cache) open(ctx context.Context, content mapped.Content) (*mapped.File,
 }
 
 // openArtifact copies compact tables into the cache as they are. Opening them passes over all their rows, so all are checked.
-func (c *cache) openArtifact(ctx context.Context, location string) (*export.Artifact, error) {
+func (c *cache) openArtifact(ctx context.Context, location string) (*artifact.Artifact, error) {
 	done := func() {}
 	defer func() { done() }()
-	return export.OpenUnread(ctx, location, func(file export.File, fetch func(io.Writer) error) ([]byte, error) {
+	return artifact.OpenUnread(ctx, location, func(file artifact.File, fetch func(io.Writer) error) ([]byte, error) {
 		f, err := c.open(ctx, mapped.Content{Key: file.SHA256, Bytes: int(file.Bytes),
 			Write: func(to io.WriterAt, _ string) error { return fetch(io.NewOffsetWriter(to, 0)) }})
 		if err != nil {

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/internal/blend"
-	"github.com/fathom-train/fathom/worker/internal/events"
+	"github.com/fathom-train/fathom/worker/internal/recommend/blend"
+	"github.com/fathom-train/fathom/worker/internal/recommend/events"
 )
 
 // A candidate is one record: the user's columns, the catalog's columns, and the findings of the retrieval model. A ranker reads

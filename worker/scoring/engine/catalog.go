@@ -9,9 +9,9 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/internal/blend"
 	"github.com/fathom-train/fathom/worker/internal/huge"
-	"github.com/fathom-train/fathom/worker/internal/nearest"
+	"github.com/fathom-train/fathom/worker/internal/recommend/blend"
+	"github.com/fathom-train/fathom/worker/internal/recommend/nearest"
 )
 
 // Catalog has the items that a retrieval model can recommend, with their vectors.

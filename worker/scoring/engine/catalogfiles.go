@@ -8,11 +8,11 @@ import (
 	"io"
 
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/internal/nearest"
+	"github.com/fathom-train/fathom/worker/internal/recommend/nearest"
 )
 
 // CatalogText says how a catalog of text is written. What is empty is as in training, or as the file tells.
@@ -151,11 +151,11 @@ func (m *Model) ownItems(ctx context.Context, before *Model) (*dataset.Catalog, 
 	return dataset.ListCatalog(ctx, m.Data.Records(at))
 }
 
-func (m *Model) itemsFile() export.File {
+func (m *Model) itemsFile() artifact.File {
 	for _, file := range m.artifact.Manifest.Attached {
 		if file.Name == job.EventItems {
 			return file
 		}
 	}
-	return export.File{Name: job.EventItems}
+	return artifact.File{Name: job.EventItems}
 }

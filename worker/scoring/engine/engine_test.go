@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/worker/artifact/untrained"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
+	"github.com/fathom-train/fathom/worker/untrained"
 )
 
 // untrainedJob is of a model with so many fields, f0, f1, ...
@@ -97,7 +97,7 @@ func benchmarkScore(b *testing.B, candidates, context int, precision string) {
 	defer current.Set(nil)
 	rng := rand.New(rand.NewPCG(1, 1))
 	b.ReportAllocs()
-	before := client.CPUSeconds()
+	before := control.CPUSeconds()
 	for b.Loop() {
 		r := current.Request()
 		r.N = candidates
@@ -117,5 +117,5 @@ func benchmarkScore(b *testing.B, candidates, context int, precision string) {
 		}
 		r.Close()
 	}
-	b.ReportMetric(1e6*(client.CPUSeconds()-before)/float64(b.N), "cpu-µs/op")
+	b.ReportMetric(1e6*(control.CPUSeconds()-before)/float64(b.N), "cpu-µs/op")
 }

@@ -12,11 +12,11 @@ import (
 	"sync/atomic"
 
 	"github.com/fathom-train/fathom/compute/random"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/internal/blend"
-	"github.com/fathom-train/fathom/worker/internal/events"
+	"github.com/fathom-train/fathom/worker/internal/recommend/blend"
+	"github.com/fathom-train/fathom/worker/internal/recommend/events"
 )
 
 // eventLog is what the model of an event log has beside its towers.

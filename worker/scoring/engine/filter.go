@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/worker/internal/nearest"
 	"github.com/fathom-train/fathom/worker/internal/radix"
+	"github.com/fathom-train/fathom/worker/internal/recommend/nearest"
 )
 
 // columnIndex finds the items of a catalog by one column, as values and as amounts.

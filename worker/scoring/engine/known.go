@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -23,7 +23,7 @@ type field struct {
 	computed bool
 }
 
-func fieldsOf(j *job.Job, m *export.Manifest) (all []field, err error) {
+func fieldsOf(j *job.Job, m *artifact.Manifest) (all []field, err error) {
 	plan, err := j.Embedding()
 	if err != nil {
 		return nil, err

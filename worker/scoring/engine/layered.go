@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -17,7 +17,7 @@ type layered struct {
 }
 
 // changesOf bounds the rows and the keys that have left in the layers above the base of a table.
-func changesOf(t export.Table) (rows, gone int64) {
+func changesOf(t artifact.Table) (rows, gone int64) {
 	for _, l := range t.Layers[:max(0, len(t.Layers)-1)] {
 		rows, gone = rows+l.Rows, gone+l.Gone
 	}

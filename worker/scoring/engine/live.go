@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/fathom-train/fathom/worker/internal/blend"
+	"github.com/fathom-train/fathom/worker/internal/recommend/blend"
 )
 
 // Count adds events that the model is Lacking to the popularity of their items. They are given by the keys of their users. With

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"log/slog"
 
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/scoring/internal/mapped"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // Loader opens a version of a served model, and leaves out what the server does not need or has already.
@@ -26,32 +26,32 @@ func (l Loader) Open(ctx context.Context, location string) (*Model, error) {
 	if l.Cache != "" {
 		return l.openCached(ctx, location, mapped.Dir{Path: l.Cache, Log: l.Log}, nil)
 	}
-	all, err := artifact.OpenLazily(ctx, location) // loading verifies every row
+	all, err := trained.OpenLazily(ctx, location) // loading verifies every row
 	if err != nil {
 		return nil, err
 	}
 	return l.newModel(ctx, location, all, nil, nil)
 }
 
-// Next applies the delta of a model to Before. See export.OpenNext.
+// Next applies the delta of a model to Before. See artifact.OpenNext.
 func (l Loader) Next(ctx context.Context, location string) (*Model, error) {
 	m := l.Before
 	if m.cache != nil { // it keeps no copy of the artifact to which a delta could be applied
-		if next, err := export.ManifestAt(ctx, location); err != nil || !next.Incremental() {
-			return nil, export.ErrNoChanges // opening it as a whole shows what is wrong
+		if next, err := artifact.ManifestAt(ctx, location); err != nil || !next.Incremental() {
+			return nil, artifact.ErrNoChanges // opening it as a whole shows what is wrong
 		}
 		return l.openCached(ctx, location, m.cache.dir, m.tables[0])
 	}
-	if next, err := export.ReadManifest(location); err == nil && !next.Incremental() || errors.Is(err, export.ErrEnsemble) {
-		return nil, export.ErrNoChanges // a whole model on this machine needs no copy
+	if next, err := artifact.ReadManifest(location); err == nil && !next.Incremental() || errors.Is(err, artifact.ErrEnsemble) {
+		return nil, artifact.ErrNoChanges // a whole model on this machine needs no copy
 	}
-	a, err := export.OpenNext(ctx, location, m.artifact)
+	a, err := artifact.OpenNext(ctx, location, m.artifact)
 	if err != nil {
 		return nil, err
 	}
-	j, err := artifact.ScoringJobOf(a)
+	j, err := trained.ScoringJobOf(a)
 	if err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
-	return l.newModel(ctx, location, artifact.Single(a, j), m.tables[0], nil)
+	return l.newModel(ctx, location, trained.Single(a, j), m.tables[0], nil)
 }

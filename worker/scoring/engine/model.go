@@ -12,10 +12,10 @@ import (
 	"sync/atomic"
 
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trained"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
@@ -37,9 +37,9 @@ type Model struct {
 	// Done, if set, is called when a request is closed that was read completely, whether it got scores or not.
 	Done func(*Request)
 
-	members  *artifact.Models
-	artifact *export.Artifact // of the first member, by which requests are read and counted
-	tables   []*tables        // by member
+	members  *trained.Models
+	artifact *artifact.Artifact // of the first member, by which requests are read and counted
+	tables   []*tables          // by member
 	cache    *cache
 	fields   []field
 	values   *dataset.Values // the pattern of those of requests
@@ -57,16 +57,16 @@ type Model struct {
 	users atomic.Int64
 }
 
-// Open loads and checks the model that a location stands for (see artifact.Resolve).
+// Open loads and checks the model that a location stands for (see trained.Resolve).
 func Open(ctx context.Context, location string) (*Model, error) { return Loader{}.Open(ctx, location) }
 
-// Next loads the model at a location by applying its delta to this model. See export.OpenNext.
+// Next loads the model at a location by applying its delta to this model. See artifact.OpenNext.
 func (m *Model) Next(ctx context.Context, location string) (*Model, error) {
 	return Loader{Before: m}.Next(ctx, location)
 }
 
 // newModel loads a single model or an ensemble, and takes over its artifacts and its cache.
-func (l Loader) newModel(ctx context.Context, location string, all *artifact.Models, before *tables, c *cache) (*Model, error) {
+func (l Loader) newModel(ctx context.Context, location string, all *trained.Models, before *tables, c *cache) (*Model, error) {
 	a, j := all.Members[0].Artifact, all.Members[0].Job
 	m := &Model{Hash: all.Hash, Step: a.Manifest.Step, Name: all.Name, Head: j.Head(), Data: j.Spec.Data, members: all, artifact: a, cache: c}
 	m.users.Store(1)

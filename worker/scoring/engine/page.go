@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
-	"github.com/fathom-train/fathom/worker/internal/nearest"
+	"github.com/fathom-train/fathom/worker/internal/recommend/nearest"
 )
 
 // pager is the last pass over the list of one record: it applies the ranker, the boosts, the limits and the exploration. It

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/worker/internal/nearest"
+	"github.com/fathom-train/fathom/worker/internal/recommend/nearest"
 )
 
 // ItemsMax limits the items that are found for a user.

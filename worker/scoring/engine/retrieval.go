@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/shard"
-	"github.com/fathom-train/fathom/worker/internal/blend"
-	"github.com/fathom-train/fathom/worker/internal/nearest"
+	"github.com/fathom-train/fathom/worker/internal/recommend/blend"
+	"github.com/fathom-train/fathom/worker/internal/recommend/nearest"
 )
 
 // Hit is an item of a catalog, with its score.

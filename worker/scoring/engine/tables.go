@@ -9,16 +9,16 @@ import (
 	"unsafe"
 
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/shard"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/scoring/internal/mapped"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // tables are those of a model, in memory or mapped, every row in the precision that the artifact has it in.
 // They implement trainer.Weights.
 type tables struct {
-	artifact *export.Artifact
+	artifact *artifact.Artifact
 	cache    *cache
 	all      []*layered // empty for a compact artifact, which is read as it is
 }
@@ -49,7 +49,7 @@ func (c packedColumn) words() int {
 }
 
 // load makes the tables of an artifact ready. before are those of an earlier model that is open, or nil.
-func load(ctx context.Context, a *export.Artifact, before *tables, c *cache) (*tables, error) {
+func load(ctx context.Context, a *artifact.Artifact, before *tables, c *cache) (*tables, error) {
 	t := &tables{artifact: a, cache: c}
 	if a.Manifest.Compact() {
 		return t, nil
@@ -94,7 +94,7 @@ func (t *tables) loadBase(ctx context.Context, at int) (*packed, error) {
 		words += column.words()
 	}
 	p.lookups.New = func() any { return new(lookup) }
-	base, row := []export.Layer{of.Base()}, make([]float32, words)
+	base, row := []artifact.Layer{of.Base()}, make([]float32, words)
 	all, err := t.build(ctx, at, base, len(base), layout{{int(base[0].Rows), words}}, func(to []*filling) error {
 		return a.ScanBase(ctx, at, func(keys []shard.Key, weights []float32) error {
 			for n, k := range keys {
@@ -114,7 +114,7 @@ func (t *tables) loadBase(ctx context.Context, at int) (*packed, error) {
 
 // build returns the rows that fill makes of some layers of a table, of which it scans the first few. If the cache has them, it
 // does not call fill.
-func (t *tables) build(ctx context.Context, at int, layers []export.Layer, scanned int, l layout, fill func([]*filling) error) ([]*rows, error) {
+func (t *tables) build(ctx context.Context, at int, layers []artifact.Layer, scanned int, l layout, fill func([]*filling) error) ([]*rows, error) {
 	if t.cache == nil {
 		return l.inMemory(fill)
 	}
@@ -137,7 +137,7 @@ func (t *tables) build(ctx context.Context, at int, layers []export.Layer, scann
 // add adds the weights of a key. row has room for them when they are packed.
 func (p *packed) add(f *filling, k shard.Key, weights, row []float32) error {
 	if !p.plain {
-		if err := artifact.CheckFinite(weights); err != nil {
+		if err := trained.CheckFinite(weights); err != nil {
 			return err
 		}
 		p.pack(row, weights)

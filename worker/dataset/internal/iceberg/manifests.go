@@ -12,7 +12,7 @@ import (
 
 	lib "github.com/apache/iceberg-go"
 
-	"github.com/fathom-train/fathom/worker/internal/parallel"
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // manifestsAtOnce is how many are fetched at a time.

@@ -11,7 +11,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/bitutil"
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
-	"github.com/fathom-train/fathom/worker/internal/parallel"
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // Reader reads rows of some columns. It is for one goroutine, and remembers the pages it

@@ -13,7 +13,7 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2"
 
-	"github.com/fathom-train/fathom/worker/internal/parallel"
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // Input is an open file. ReadAt is safe for concurrent use.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // Tolerance says how far a file may differ from what its job describes.

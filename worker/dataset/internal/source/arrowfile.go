@@ -1,7 +1,7 @@
 package source
 
 import (
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/arrowipc"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )

@@ -6,8 +6,8 @@ import (
 	"io"
 	"runtime"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // The threads of one process scan a local text file in chunks. A chunk cannot know which of its records begin a unit, so it

@@ -3,7 +3,7 @@ package source
 import (
 	"math"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/parquet"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )

@@ -9,7 +9,7 @@ import (
 	"math/bits"
 	"regexp"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // foreign are files that fathom does not read, and how to make them readable.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/compute/parallel"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
-	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // FilesAtOnce is how many files are looked into at a time. Most of that time is spent waiting for a store.

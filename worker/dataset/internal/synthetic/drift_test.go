@@ -3,7 +3,7 @@ package synthetic
 import (
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/job"
 )
 
 // TestDaysDrift compares generated days: a tenth of the ids changes from each to the next, the

@@ -1,0 +1,109 @@
+package predict
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trained"
+	"github.com/fathom-train/fathom/worker/trainer"
+)
+
+// Few scores a few records of plain values without a file in between. It declines whatever needs more than a score and a notice
+// about unknown values, so that Predictions alone words all errors and all other notices.
+type Few struct {
+	values  *dataset.Values // nil if the model is declined
+	scorer  *trainer.Scorer
+	met     *trainer.Unknown
+	checks  []dataset.NumberCheck
+	outputs []string
+	records dataset.Records
+}
+
+// Scored has the predictions of some records, one list for each output.
+type Scored struct {
+	Outputs []string    `json:"outputs"`
+	Scores  [][]float64 `json:"scores"`
+	Notices []string    `json:"notices"`
+}
+
+// NewFew prepares a model or an ensemble.
+func NewFew(models *trained.Models) (f *Few, err error) {
+	first := models.Members[0]
+	data := first.Job.Spec.Data
+	if data.Retrieval() != nil || !job.FormatNamed(data.Format).Columns || slices.ContainsFunc(data.Fields, func(f job.Field) bool { return f.Sequence != "" }) {
+		return &Few{}, nil
+	}
+	f = &Few{outputs: first.Job.Head().Columns(), checks: dataset.NumberChecks(data, first.Manifest.MissingShares())}
+	if f.values, err = dataset.NewValues(data); err != nil {
+		return nil, err
+	}
+	if f.scorer, err = models.Scorer(); err != nil {
+		return nil, err
+	}
+	f.met, err = newUnknown(first)
+	return f, err
+}
+
+// Score returns the predictions for n records, or nil if it declines them. The columns are JSON that was decoded with UseNumber.
+func (f *Few) Score(ctx context.Context, columns map[string][]any, n int) *Scored {
+	if f.values == nil || !f.read(columns, n) {
+		return nil
+	}
+	f.values.Take(&f.records, n)
+	f.met.Reset()
+	if f.records.Fault != nil || !f.numbersFit(n) || f.met.Add(&f.records.Batch) != nil {
+		return nil
+	}
+	scores, err := f.scorer.Score(ctx, &f.records)
+	if err != nil {
+		return nil
+	}
+	s := &Scored{Outputs: f.outputs, Scores: make([][]float64, len(f.outputs))}
+	for i, score := range scores {
+		output := i % len(f.outputs)
+		s.Scores[output] = append(s.Scores[output], float64(score))
+	}
+	for _, notice := range dataset.Noteworthy(f.met.Notices()) {
+		s.Notices = append(s.Notices, notice.String())
+	}
+	return s
+}
+
+// read reports whether the model's columns are all there, with nothing unusual in them.
+func (f *Few) read(columns map[string][]any, n int) bool {
+	f.values.Reset()
+	for c, name := range f.values.Columns() {
+		if len(columns[name]) != n {
+			return false
+		}
+		for _, x := range columns[name] {
+			value, ok := plainValue(x)
+			if !ok || f.values.Add(c, value) != nil || f.values.Unusual() {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// plainValue returns a value as a typed column of a file has it.
+func plainValue(x any) (_ dataset.Value, ok bool) {
+	switch x := x.(type) {
+	case bool:
+		return dataset.Bool(x), true
+	case string:
+		return dataset.Text([]byte(x)), !strings.HasPrefix(x, "[") // it may be a list that is written as text
+	case json.Number:
+		if strings.ContainsAny(string(x), ".eE") {
+			number, err := x.Float64()
+			return dataset.Float(number, 64), err == nil
+		}
+		number, err := x.Int64()
+		return dataset.Int(number), err == nil
+	}
+	return dataset.Value{}, x == nil
+}

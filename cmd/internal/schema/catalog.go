@@ -1,0 +1,141 @@
+package schema
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// catalogColumns reads those of the catalog as the job will. id is the one with the ids of the items, or nil. logged has those of the log.
+func (d *Draft) catalogColumns(ctx context.Context, logged *column) (columns []*column, id *column, err error) {
+	data, err := dataset.Recognise(ctx, job.Data{Rules: d.data.Rules, Root: d.data.Root, Train: d.data.Catalog, Encoding: d.data.Encoding})
+	if err != nil {
+		return nil, nil, err
+	}
+	t, err := dataset.Look(ctx, data)
+	if err != nil {
+		return nil, nil, err
+	}
+	if t.Broken != nil {
+		return nil, nil, fault.Input(fmt.Errorf("%w; correct or remove such lines, because a catalog cannot skip any", t.Broken))
+	}
+	columns = withoutAdded(columnsOf(t, data.Format), t)
+	id = cmp.Or(columnNamed(columns, d.data.Events.Item), columnNamed(columns, "id"), idOf(columns, itemWords))
+	if data.Header != nil && !*data.Header {
+		id = slices.MaxFunc(columns, func(a, b *column) int { return a.valuesShared(logged) - b.valuesShared(logged) })
+		d.remarks = append(d.remarks, fmt.Sprintf("the catalog has no header, so its columns are named by their numbers; column %s has the ids", id.name))
+	}
+	shared := job.FormatNamed(d.data.Format).Delimiter != ""
+	if data.Decimal = d.data.Decimal; !shared { // only a job that reads text has the setting
+		data.Decimal = "."
+	}
+	if findDecimal(columns, &data); shared {
+		d.data.Decimal = data.Decimal
+	}
+	d.findDates(columns)
+	return columns, id, nil
+}
+
+// valuesShared counts the different values that two columns have in common.
+func (c *column) valuesShared(other *column) (n int) {
+	for value := range c.counts {
+		if other.counts[value] > 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// checkCatalog reads all of the catalog as the job will, so that a job is not written only to fail.
+func (d *Draft) checkCatalog(ctx context.Context) error {
+	if len(d.data.Catalog) == 0 {
+		return nil
+	}
+	j, err := job.Parse("job.yaml", d.YAML("catalog"), nil)
+	if err != nil {
+		return fault.Input(fmt.Errorf("these files and flags make no valid job: %w", err))
+	}
+	data := j.Spec.Data
+	data.Root = d.data.Root
+	items, err := dataset.ReadItemTable(ctx, data, false)
+	if err != nil {
+		return err
+	}
+	return items.CheckIDs(dataset.IDsOf(data))
+}
+
+// findItemFields makes the fields of the item's tower, its id first. Their columns are typed like those of a table without labels.
+func (d *Draft) findItemFields(ctx context.Context, logged *column, types map[string]string) (err error) {
+	id, columns := field{Name: d.data.Events.Item}, []*column(nil)
+	if len(d.data.Catalog) > 0 {
+		if columns, id.of, err = d.catalogColumns(ctx, logged); err != nil {
+			return fmt.Errorf("--catalog: %w", err)
+		}
+		if id.of == nil {
+			return fault.Input(fmt.Errorf("the catalog needs a column %q with the ids of the items; its columns are %s", id.Name, names(columns)))
+		}
+		id.Name = id.of.name
+	}
+	for _, name := range slices.Sorted(maps.Keys(types)) {
+		if columnNamed(columns, name) == nil || types[name] == typeBoth || types[name] == typeTime {
+			return fault.Input(fmt.Errorf("--type %s: with an event log, it makes a column of the catalog numeric, categorical or text, or drops it", name))
+		}
+	}
+	d.findAmounts(columns, types, func(c *column) bool { return c == id.of })
+	for _, c := range slices.DeleteFunc(columns, func(c *column) bool { return c == id.of }) {
+		fields, err := d.fieldsOf(c, types[c.name], &sample{rows: upTo(len(c.texts))})
+		if err != nil {
+			return fault.Input(err)
+		}
+		for _, f := range fields {
+			d.fields = append(d.fields, f.ofItems())
+		}
+	}
+	d.sizeLists()
+	d.findMissing(nil)
+	d.fields = append([]field{id}, d.fields...)
+	return nil
+}
+
+// ofItems keeps a field of the catalog only if it says what items have in common.
+func (f field) ofItems() field {
+	c := f.of
+	if f.Type == typeText {
+		f = f.asTitle()
+	}
+	tagged := 5*len(slices.DeleteFunc(c.values(), func(t string) bool { return !strings.Contains(t, "|") })) > len(c.counts)
+	switch {
+	case f.given && f.left || c.unusable != "" || c.name == "":
+	case f.Type == typeText && f.given:
+	case c.lists() && !c.every(func(t string) bool { return !strings.Contains(t, "{") }):
+		return f.leave("objects, or lists with weights")
+	case c.lists() || f.Type == typeNumeric:
+	case c.isTime() && !f.given:
+		return f.asNumber().kept("the date of an item")
+	case tagged:
+		f.Type, f.Separator = "", "|"
+		return f.kept("several values for an item")
+	case c.separator() != "" && c.separator() != " ":
+		f.Type, f.Separator = "", c.separator()
+		return f.kept("several values for an item")
+	case f.Type == typeText:
+	case f.Separator == " " && 2*len(c.counts) > c.present && c.prose():
+		f.Separator = ""
+		return f.asText().asTitle()
+	case !f.given && !f.left && 2*len(c.counts) > c.present:
+		return f.leave("few items share a value")
+	}
+	return f
+}
+
+func (f field) kept(why string) field {
+	f.left, f.why = false, why
+	return f
+}

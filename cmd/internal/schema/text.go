@@ -1,0 +1,148 @@
+package schema
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/fathom-train/fathom/compute/linear"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// wordsLooked is how many words of a text are looked at.
+const wordsLooked = 64
+
+// prose reports whether the texts have several words each, which recur in others.
+func (c *column) prose() bool {
+	first := c.distinct[:min(len(c.distinct), 10*enough)]
+	different, words := map[string]bool{}, 0
+	for _, t := range first {
+		for _, word := range firstWords(t) {
+			different[word] = true
+			words++
+		}
+	}
+	lettered := slices.ContainsFunc(first, func(t string) bool { return strings.ContainsFunc(t, unicode.IsLetter) })
+	return lettered && 2*words >= 5*len(first) && 3*len(different) < 2*words
+}
+
+// punctuated reports whether splitting at spaces would give many spellings of a word.
+func (c *column) punctuated() bool {
+	sentences := 0
+	for _, t := range c.distinct {
+		if strings.ContainsAny(t, ",!?") || strings.HasSuffix(t, ".") || strings.Contains(t, " ") && capitalized(t) {
+			sentences++
+		}
+	}
+	return 5*sentences > len(c.distinct)
+}
+
+func capitalized(text string) bool {
+	letters := []rune(text)
+	return len(letters) > 1 && unicode.IsUpper(letters[0]) && unicode.IsLower(letters[1])
+}
+
+func firstWords(text string) (words []string) {
+	for word := range dataset.Words(text) {
+		words = append(words, word)
+		if len(words) == wordsLooked {
+			break
+		}
+	}
+	return words
+}
+
+func (f field) asText() field {
+	f.Type, f.why = typeText, "text, which is split into words"
+	f.Pooling = job.PoolingTFIDF
+	f.CommonWords = f.of.commonWords()
+	return f
+}
+
+// The job lists up to commonMax words. Each is in at least commonTexts of about countedTexts, and has at most wordBytes.
+const commonMax, commonTexts, countedTexts, wordBytes = 1000, 5, 10_000, 40
+
+// commonWords returns the words that most texts have, in descending order.
+func (c *column) commonWords() string {
+	texts := map[string]int{}
+	for code := 0; code < len(c.distinct); code += 1 + len(c.distinct)/countedTexts {
+		for _, word := range slices.Compact(slices.Sorted(dataset.Words(c.distinct[code]))) {
+			texts[word]++
+		}
+	}
+	maps.DeleteFunc(texts, func(word string, n int) bool {
+		return n < commonTexts || len(word) > wordBytes || strings.ContainsFunc(word, unicode.IsSpace)
+	})
+	words := slices.SortedFunc(maps.Keys(texts), func(a, b string) int { return cmp.Or(texts[b]-texts[a], strings.Compare(a, b)) })
+	return strings.Join(words[:min(len(words), commonMax)], " ")
+}
+
+// titleBytes is the mean length up to which the text of an item is a title.
+const titleBytes = 80
+
+// asTitle adds up the words only of a short text, because those of a description would drown the item's id.
+func (f field) asTitle() field {
+	f.Pooling, f.CommonWords = "sum", ""
+	if f.of.bytes > titleBytes*f.of.present {
+		f.Pooling = ""
+	}
+	return f
+}
+
+// settleTexts leaves out the free texts whose words add nothing to the other fields.
+func (c *chooser) settleTexts() {
+	for i, f := range c.fields {
+		if !f.left && f.free && c.used() > 1 && c.model.listGain(c.s.words(f)) <= c.gainMin {
+			c.fields[i] = f.leave("free text whose words do not help; --type %s=text keeps it", quote(f.Name))
+		}
+	}
+}
+
+// lists has the codes of record r, which are below values, from starts[r] to starts[r+1].
+type lists struct {
+	codes, starts []int32
+	values        int
+}
+
+// words codes those of a text field.
+func (s *sample) words(f field) lists {
+	all, known := lists{starts: []int32{0}}, map[string]int32{}
+	coded := mapped(f.of, s.rows, func(text string) (codes []int32) {
+		for _, word := range firstWords(text) {
+			if _, ok := known[word]; !ok {
+				known[word] = int32(len(known))
+			}
+			codes = append(codes, known[word])
+		}
+		return codes
+	})
+	for _, codes := range coded {
+		all.codes = append(all.codes, codes...)
+		all.starts = append(all.starts, int32(len(all.codes)))
+	}
+	all.values = len(known)
+	return all
+}
+
+// listGain is gain for a term with several values in a record. These overlap, so it has to be fitted.
+func (m *additive) listGain(l lists) float64 {
+	const penalty = 8
+	features := linear.NewFeatures(l.values, l.codes, l.starts, nil)
+	var slope, bend float64
+	for _, o := range m.outputs {
+		for k := range folds {
+			after := o.regression(k)
+			after.Step(features, make([]float32, l.values), penalty)
+			for i, r := range o.held {
+				if step := after.Records[i].Logit - o.logits[i][k]; int(m.fold[i]) == k {
+					slope += float64(r.residual * step)
+					bend += float64(r.curvature * step * step)
+				}
+			}
+		}
+	}
+	return newtonGain(slope, bend)
+}

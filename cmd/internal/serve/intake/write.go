@@ -1,0 +1,153 @@
+package intake
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+const (
+	// waitingMax bounds the events that are not in the folder yet. A quarter of it makes a file before its time.
+	waitingMax = 400_000
+	// writeTimeout is the most that one file may take, and failurePause is the time before the next attempt.
+	writeTimeout, failurePause = 20 * time.Second, time.Second
+	// After filesAtOnce files in quick succession, a server writes at most filesPerSecond. Every file costs all readers of the
+	// folder time, and a follower's update takes a limited number of them.
+	filesAtOnce, filesPerSecond = 1000, 10
+)
+
+// ErrNotDurable is the error of a client who has waited for its events to be written.
+var ErrNotDurable = errors.New("the events count in this server's lists, but are not in their folder yet: send them again")
+
+// batch is the events of one attempt to write a file.
+type batch struct {
+	events []dataset.SentEvent
+	done   chan struct{}
+	err    error
+}
+
+func (b *batch) wait(ctx context.Context) error {
+	select {
+	case <-b.done:
+		if b.err != nil { // the log has the cause, which may name private places
+			return ErrNotDurable
+		}
+		return nil
+	case <-ctx.Done():
+		return ErrNotDurable
+	}
+}
+
+// writer puts events into the folder. Those that arrive while it writes a file go into the next one together (group commit), and
+// so do those that it has failed to write.
+type writer struct {
+	*setting
+	// soon asks for the next file before its time.
+	soon chan struct{}
+	// named is the time in the name of the last file. Only run uses it.
+	named time.Time
+
+	mu      sync.Mutex
+	next    *batch
+	waiting int
+}
+
+// newWriter tries whether it may write.
+func newWriter(ctx context.Context, in *setting) (w *writer, err error) {
+	w = &writer{setting: in, soon: make(chan struct{}, 1), next: &batch{done: make(chan struct{})}}
+	return w, w.create(ctx, ".fathom-events", func(io.Writer) error { return nil })
+}
+
+func (w *writer) create(ctx context.Context, name string, write func(io.Writer) error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
+	defer cancel()
+	b, err := checkpoint.Open(ctx, w.Folder)
+	if err != nil {
+		return err
+	}
+	return errors.Join(b.Create(ctx, name, write), b.Close())
+}
+
+// add returns the batch of the events, or nil if too many wait.
+func (w *writer) add(events []dataset.SentEvent, urgent bool) *batch {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.waiting+len(events) > waitingMax {
+		return nil
+	}
+	w.next.events, w.waiting = append(w.next.events, events...), w.waiting+len(events)
+	w.metrics.waiting.Set(float64(w.waiting))
+	if urgent || w.waiting > waitingMax/4 {
+		select {
+		case w.soon <- struct{}{}:
+		default:
+		}
+	}
+	return w.next
+}
+
+func (w *writer) run(ctx context.Context) error {
+	h := health{setting: w.setting, part: "write", consequence: "events cannot be written to their folder, so a crash would lose them"}
+	h.note(nil)
+	tick := time.NewTicker(w.Flush)
+	defer tick.Stop()
+	files := rate.NewLimiter(filesPerSecond, filesAtOnce)
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		case <-w.soon:
+		}
+		pause(ctx, files.Reserve().Delay())
+		err := w.flush(ctx)
+		h.note(err)
+		if err != nil {
+			pause(ctx, failurePause)
+		}
+	}
+	if err := w.flush(ctx); err != nil {
+		return fmt.Errorf("%d events are lost, because they could not be written to their folder: %w", w.waiting, err)
+	}
+	return nil
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+func (w *writer) flush(ctx context.Context) error {
+	w.mu.Lock()
+	b := w.next
+	w.next = &batch{done: make(chan struct{})}
+	w.mu.Unlock()
+	defer close(b.done)
+	if len(b.events) == 0 {
+		return nil
+	}
+	// Names have whole milliseconds, and a file with the name of an earlier one would replace it.
+	w.named = time.UnixMilli(max(time.Now().UnixMilli(), w.named.UnixMilli()+1))
+	name := job.ServedFile{Written: w.named, ID: w.id}.Name(w.data.Format)
+	b.err = w.create(ctx, name, func(to io.Writer) error { return w.format.Write(to, b.events) })
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if b.err != nil {
+		w.next.events = append(b.events, w.next.events...)
+		return b.err
+	}
+	w.waiting -= len(b.events)
+	w.metrics.waiting.Set(float64(w.waiting))
+	w.metrics.count("written", len(b.events))
+	return nil
+}

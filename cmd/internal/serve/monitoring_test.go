@@ -1,0 +1,46 @@
+package serve
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/fathom-train/fathom/coordinator/follower/caughtup"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+)
+
+// The dashboard and the alert rules ask for metrics that a server exports (e2e has those of a cluster).
+func TestMonitoringAsksForMetricsThatExist(t *testing.T) {
+	t.Parallel()
+	registry := prometheus.NewRegistry()
+	model := described(t, checkpoint.Field{Name: "user", Unknown: new(0.5)})
+	s, _ := serving(t, Config{Models: []Source{{Location: model}}, Registry: registry})
+	s.models["clicks"].follower.Store(&caughtup.Standing{NewestDay: time.Now()})
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var exported []string
+	for _, f := range families {
+		exported = append(exported, f.GetName(), f.GetName()+"_bucket", f.GetName()+"_count", f.GetName()+"_sum")
+	}
+	for _, file := range []string{"dashboard.json", "alerts.yaml"} {
+		text, err := os.ReadFile("../../../deploy/monitoring/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		names := regexp.MustCompile(`\bfathom_serve_[a-z_]+`).FindAllString(string(text), -1)
+		if len(names) == 0 {
+			t.Errorf("%s: asks for none", file)
+		}
+		for _, name := range names {
+			if !slices.Contains(exported, name) && name != "fathom_serve_events_up" { // e2e/serving reads that one, which needs an event log
+				t.Errorf("%s: nothing exports %s", file, name)
+			}
+		}
+	}
+}

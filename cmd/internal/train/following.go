@@ -1,0 +1,73 @@
+package train
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/trained"
+)
+
+const (
+	// followedFile is, in the working directory of a run that follows files, their job as the cluster
+	// was started with it.
+	followedFile = trained.FollowedFile
+	// ModelsDir is where its models go unless it is told otherwise.
+	ModelsDir = trained.StoreDir
+	// listFile is in every follower's model store, and a local cluster holds lockFile while it runs.
+	listFile, lockFile = "files.json", "lock"
+)
+
+// Followed is the job of a working directory in which files are followed; nil: it is none.
+func Followed(dir string) (*job.Job, error) {
+	text, err := os.ReadFile(filepath.Join(dir, followedFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the job: %w", err)
+	}
+	j, err := job.FromJSON(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", followedFile, err)
+	}
+	return j, nil
+}
+
+// PrepareFollowing makes the working directory of a run that follows files, or takes it into use again:
+// then its cluster keeps its size.
+func PrepareFollowing(j *job.Job, dir string) error {
+	was, err := Followed(dir)
+	if err != nil {
+		return err
+	}
+	if was != nil {
+		if c := was.Spec.Cluster; c != j.Like(was).Spec.Cluster {
+			return fault.Input(fmt.Errorf("the cluster in %s keeps the sizes that it began with: %d workers, %d servers, %d replicas, %d shards", dir, c.Workers, c.PS, c.Replicas, c.Shards))
+		}
+	} else if _, err := os.Stat(filepath.Join(dir, ModelsDir, listFile)); err != nil { // else the store is restored from a backup
+		if _, err := MakeWorkdir(dir); err != nil {
+			return err
+		}
+	}
+	return storeAs(j, filepath.Join(dir, followedFile))
+}
+
+// ForgetCluster deletes the state of a follower's cluster, so that a new one continues from the model store. That state names
+// checkpoints by their absolute paths, and after a copy it would write and delete in the original.
+func ForgetCluster(dir string) error {
+	lock, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o644)
+	if err != nil {
+		return fmt.Errorf("lock working directory: %w", err)
+	}
+	defer lock.Close() // gives the lock back
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		return fmt.Errorf("%s has moved while a follower runs in it: stop that first: %w", dir, err)
+	}
+	return RemoveClusterData(dir)
+}

@@ -1,0 +1,156 @@
+package gate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/report"
+)
+
+// retrains reports whether a model from scratch is compared with the one that it replaces.
+func (c Candidate) retrains() bool {
+	return c.Replaces != "" && c.Job.Spec.From == nil
+}
+
+// compareRetrained checks a model from scratch against the one that it replaces.
+func (e *examination) compareRetrained(ctx context.Context) error {
+	before, err := load(ctx, e.Replaces)
+	if err != nil {
+		return err
+	}
+	before = cmp.Or(before, &record{})
+	if e.log.job != nil {
+		return e.compareRecommenders(ctx, before)
+	}
+	reported, err := reportedAUC(ctx, e.Replaces)
+	if err != nil {
+		return err
+	}
+	return e.withModel(ctx, e.Replaces, func(current *model) error {
+		if e.setCurrent(current); len(e.shared) == 0 {
+			e.failIncomparable("it predicts other labels")
+			return nil
+		}
+		e.compareFiles(history{files: before.Files})
+		if split := heldOutSplit(e.Job.Spec.Data); split != "" && reported > 0 {
+			err := e.withUnseeing(ctx, split, func(trained *model) error { return e.compareWithReported(ctx, trained, split, reported) })
+			// The mean AUC of several tasks hides a broken one, and a regression has none.
+			if err != nil || e.verdict.Models != nil && len(e.Job.Spec.Data.Tasks) == 0 {
+				return err
+			}
+		}
+		return e.compareOnTraining(ctx, before, reported)
+	})
+}
+
+func (e *examination) failIncomparable(why string) {
+	e.fail(report.GateFailure{Check: Unreadable}, "the new model cannot be compared with the current one of its store, because %s: give unrelated jobs a store each", why)
+}
+
+// compareOnTraining needs no held-out records. The current model judges the new periods, as it does for an update. The new model has
+// trained on them, so it must not be far behind the current one there.
+func (e *examination) compareOnTraining(ctx context.Context, before *record, reported float64) error {
+	d := e.Job.Spec.Data
+	was, now, err := e.scoreBoth(ctx, e.trained, asTest(d, d.Train...), "test")
+	if err != nil {
+		return err
+	}
+	if was == nil {
+		e.compareReports(reported)
+		return nil
+	}
+	if e.verdict.Models == nil {
+		e.verdict.Models = comparison(was, now, "train")
+		e.note("the models are compared on training records, which cannot reveal overfitting")
+	}
+	// The current model may have trained on these records for longer, so a higher loss counts only if a constant is better too.
+	least := max(was.LogLoss, now.Result.BaseLoss)
+	if now.LogLoss-least > max(e.ModelLogLossRise*least, sigmas*was.LogLossError(now.Score)) {
+		e.fail(report.GateFailure{Check: job.CheckModelLogLoss}, "the new model has a loss of %.4f on its own training records, and the current one %.4f", now.LogLoss, was.LogLoss)
+	}
+	reference := history{modelAUC: cmp.Or(reported, before.AUC), heldOut: before.HeldOut}
+	if len(reference.heldOut) == 0 {
+		reference.heldOut = before.Fit
+	}
+	periods, err := e.periodsIn(ctx, d)
+	if err != nil {
+		return err
+	}
+	for _, p := range periods {
+		if !slices.ContainsFunc(e.verdict.Files, func(f report.FileStats) bool { return f.Name == p.name && isNew(f, before.Files) }) {
+			continue
+		}
+		m, err := e.measure(ctx, d, p, true)
+		if err != nil {
+			return err
+		}
+		scoring := func(k periodCheck) bool { return k.name == job.CheckFileAUC && !d.LabelDelay.Waits() }
+		e.verdict.Failures = append(e.verdict.Failures, e.failures(m, reference, scoring)...)
+	}
+	return nil
+}
+
+// compareReports is for a current model that cannot read the new records, as after a column was renamed. Only the held-out AUCs of
+// the two jobs remain, which are of different records, so the threshold is that of file_auc.
+func (e *examination) compareReports(reported float64) {
+	switch {
+	case reported == 0 || e.HeldOutAUC == 0:
+		e.failIncomparable("that cannot read the new records, and they do not both have a held-out AUC")
+	case reported-e.HeldOutAUC > max(leastAUCDrop, e.FileAUCDrop*(reported-0.5)):
+		e.fail(report.GateFailure{Check: job.CheckModelAUC}, "the new model has a held-out AUC of %.4f, and the current one had %.4f on its own data", e.HeldOutAUC, reported)
+	default:
+		e.note("the current model cannot read the new records, so only the held-out AUCs of the two jobs are compared")
+	}
+}
+
+// isNew reports whether a period has records, and other ones than the earlier periods.
+func isNew(period report.FileStats, earlier []report.FileStats) bool {
+	return period.Records > 0 && !slices.ContainsFunc(earlier, func(f report.FileStats) bool { return sameRecords(f, period) })
+}
+
+// compareFiles compares only labels and missing values, because the job may have any number of the earlier files again.
+func (e *examination) compareFiles(reference history) {
+	for _, file := range e.verdict.Files {
+		if !isNew(file, reference.files) {
+			continue
+		}
+		found := e.failures(&measured{FileStats: file}, reference, func(k periodCheck) bool { return k.name == job.CheckLabelRate || k.name == job.CheckMissing })
+		e.verdict.Failures = append(e.verdict.Failures, found...)
+	}
+}
+
+// compareWithReported compares the AUCs of the two models. The current one may have trained on the held-out records, and its
+// own job may have had easier ones. So the new model fails only if it is worse than both figures.
+func (e *examination) compareWithReported(ctx context.Context, trained *model, split string, reported float64) error {
+	was, now, err := e.scoreBoth(ctx, trained, e.Job.Spec.Data, split)
+	if was == nil || err != nil {
+		return err
+	}
+	e.verdict.Models = comparison(was, now, split)
+	// With too few records of a label the standard error is NaN, and the comparisons are false.
+	chance := float64(sigmas * was.AUCError(now.Score))
+	if min(was.AUC, reported)-now.AUC > max(e.ModelAUCDrop, chance) {
+		e.fail(report.GateFailure{Check: job.CheckModelAUC}, "the new model has an AUC of %.4f on the %s split, and the current one %.4f", now.AUC, split, was.AUC)
+	}
+	if reported-was.AUC > max(leastAUCDrop, chance, e.FileAUCDrop*(reported-0.5)) {
+		e.fail(report.GateFailure{Check: job.CheckFileAUC}, "the current model's AUC on the new %s split is %.4f, and was %.4f on its own data", split, was.AUC, reported)
+	}
+	return nil
+}
+
+// reportedAUC is what a published model has reached on held-out records before it trained on them; 0: unknown.
+func reportedAUC(ctx context.Context, model string) (float64, error) {
+	r, err := report.Read(ctx, checkpoint.Join(model, report.ResultFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	return r.HeldOutAUC(), nil
+}

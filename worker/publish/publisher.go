@@ -1,0 +1,236 @@
+package publish
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/follower"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/finish"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
+)
+
+// Newest implements coordinator.Publisher.
+func (*Publisher) Newest(ctx context.Context, location string) (string, error) {
+	w, err := trained.ResolveWarmStart(ctx, location)
+	if w.Home == "" && (err != nil || w.Artifact == location) {
+		return "", nil // what is wrong shows when the coordinator reads it
+	}
+	return cmp.Or(w.Checkpoint, w.Artifact), err
+}
+
+// PublishJob implements coordinator.Publisher.
+func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobStatus, from string) (string, error) {
+	m, err := finish.New(s, "")
+	if err != nil {
+		return "", err
+	}
+	result := m.Result
+	next, err := newSuccessor(ctx, models, s, m.Job)
+	if err != nil {
+		return "", err
+	}
+	// This spares the export of a model that comes too late. What counts is the same check when the pointer moves.
+	if current, err := next.current(ctx); err == nil && !p.force {
+		if was, err := next.check(ctx, current); err != nil {
+			return "", next.discard(ctx, err)
+		} else if was != "" {
+			return next.record(ctx)
+		}
+	}
+	if err := p.admit(ctx, m, next, &proto.Errand{Checkpoint: from, Models: models, Job: s, Once: true}); err != nil {
+		return "", err
+	}
+	name, err := claim(ctx, models, result, next.spent)
+	if err != nil {
+		return "", err
+	}
+	next.name, next.repeated = name, false
+	if err := next.model.write(ctx, claimedFile, name); err != nil {
+		return "", err
+	}
+	if err := hashEntry(models, next.hash).begin(ctx); err != nil {
+		return "", err
+	}
+	if err := p.add(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name, Once: true}); err != nil {
+		return "", err
+	}
+	if err := p.Report(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name, Job: s, Once: true}); err != nil {
+		return "", err
+	}
+	if err := artifact.MoveNewest(ctx, models, func(current string) (string, error) {
+		if p.force {
+			return name, nil
+		}
+		if was, err := next.check(ctx, current); err != nil || was != "" {
+			return current, err
+		}
+		return name, nil
+	}); err != nil {
+		return "", next.discard(ctx, err)
+	}
+	if err := p.prune(ctx, models); err != nil { // who may not delete still publishes
+		slog.Warn("old models are not deleted", "place", models, "error", err)
+	}
+	return next.record(ctx)
+}
+
+// admit has the publishing gate judge a model, and returns a coordinator.HeldBack if the model must stay out of its store.
+func (p *Publisher) admit(ctx context.Context, m *finish.Model, next *successor, e *proto.Errand) error {
+	var v *report.Verdict
+	var failure error
+	if m.Job.Gated() {
+		v, failure = p.judge(ctx, e)
+	}
+	current, err := next.current(ctx)
+	if err != nil && !p.force {
+		return err
+	}
+	if err := m.SetVerdict(ctx, v, failure, current != "" || m.Job.Spec.From != nil); err != nil && !p.force {
+		return err
+	}
+	if m.Result.Gate.Failed() && !p.force {
+		return coordinator.HeldBack(m.Result.Gate.Reasons())
+	}
+	if why := unjudged(m.Job, v, failure); why != "" && current != "" {
+		m.Result.Warnings = append(m.Result.Warnings, report.Unjudged+", because "+why)
+	}
+	return nil
+}
+
+// unjudged returns why the gate has not compared a job's model with the current one, given its verdict and its error. It is empty if it has.
+func unjudged(j *job.Job, v *report.Verdict, failure error) string {
+	switch {
+	case j.Spec.Data.Format == job.FormatSynthetic:
+		return "the data are generated"
+	case !j.Gated():
+		return "spec.gate.enabled is false"
+	case failure != nil:
+		return "it has failed, and --force-publish overrules it: " + failure.Error()
+	case j.Spec.From != nil: // it is compared with the model that it continues
+		return ""
+	case v == nil:
+		return "the store had no intact model when the gate ran"
+	}
+	return ""
+}
+
+// claim takes the next number of a store by writing a result there, because other jobs may publish at the same time.
+func claim(ctx context.Context, models string, r *report.Result, spent []string) (name string, err error) {
+	var text bytes.Buffer
+	if err := report.Write(&text, r); err != nil {
+		return "", err
+	}
+	for taken := true; taken && err == nil; { // each further turn follows another job's success
+		if name, err = nameFor(ctx, models, r, spent); err != nil {
+			break
+		}
+		file := name + "/" + report.ResultFile
+		err = checkpoint.Update(ctx, models, file, func(write func([]byte) error) error {
+			there, err := report.Read(ctx, checkpoint.Join(models, file))
+			if taken = err == nil && (there.Job != r.Job || there.ModelHash != r.ModelHash); errors.Is(err, fs.ErrNotExist) {
+				return write(text.Bytes())
+			}
+			return err
+		})
+	}
+	return name, err
+}
+
+// nameFor is the name that a model gets at a place: the next one, or the last one if that is of the same model and not spent.
+func nameFor(ctx context.Context, models string, r *report.Result, spent []string) (string, error) {
+	last, err := new(Publisher).Last(ctx, models)
+	if err != nil {
+		return "", err
+	}
+	there, err := report.Read(ctx, checkpoint.Join(models, modelName(last)+"/"+report.ResultFile))
+	switch {
+	case err == nil && there.Job == r.Job && there.ModelHash == r.ModelHash && !slices.Contains(spent, modelName(last)):
+		return modelName(last), nil
+	case err == nil || errors.Is(err, fs.ErrNotExist):
+		return modelName(last + 1), nil
+	}
+	return "", err
+}
+
+// prune deletes the old models that jobs have published, with the checkpoints that they have in the store.
+func (p *Publisher) prune(ctx context.Context, models string) error {
+	if p.keep == 0 {
+		return nil
+	}
+	old, err := unkept(ctx, models, p.keep)
+	if err != nil {
+		return err
+	}
+	for _, name := range old {
+		r, err := report.Read(ctx, checkpoint.Join(models, name+"/"+report.ResultFile))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // somebody else has put it there
+		}
+		if err != nil {
+			return err
+		}
+		location := ""
+		if c := r.Checkpoints; c != nil && c.Newest != nil {
+			location = c.Newest.Location
+		}
+		if needed, err := follower.Needed(ctx, name, location); err != nil {
+			return err
+		} else if needed {
+			continue // it goes with the next model
+		}
+		if err := remember(ctx, models, name, r); err != nil {
+			return err
+		}
+		err = trained.WithBucket(ctx, models, func(b checkpoint.Bucket) error {
+			if location != "" {
+				_, below := checkpoint.Split(location, 2)
+				run, _, _ := strings.Cut(below, "/")
+				if err := deleteRun(ctx, b, run); err != nil {
+					return err
+				}
+			}
+			return checkpoint.Delete(ctx, b, name)
+		})
+		if err != nil {
+			return fmt.Errorf("model %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// deleteRun deletes the checkpoints of a run in a store, and the records of its event log unless a later job has the same.
+func deleteRun(ctx context.Context, b checkpoint.Bucket, run string) error {
+	all, err := checkpoint.List(ctx, b)
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(e checkpoint.Entry) bool { return e.Manifest == nil })
+	slices.SortFunc(all, func(x, y checkpoint.Entry) int { return x.Manifest.Created.Compare(y.Manifest.Created) })
+	last := map[string]string{} // the run that has used a folder last
+	pinned := map[string]bool{} // the folders that a pinned checkpoint needs
+	for _, e := range all {
+		if j, err := job.FromJSON(e.Manifest.Spec); err == nil && j.Spec.Data.Events != nil { // what cannot be read stays
+			last[j.EventsFolder()] = e.Manifest.Job + "-" + e.Manifest.Run
+			pinned[j.EventsFolder()] = pinned[j.EventsFolder()] || e.Pinned
+		}
+	}
+	for folder, user := range last {
+		if user == run && !pinned[folder] {
+			err = errors.Join(err, checkpoint.Delete(ctx, b, trained.CheckpointsDir+"/"+folder))
+		}
+	}
+	return errors.Join(err, checkpoint.Delete(ctx, b, trained.CheckpointsDir+"/"+run))
+}

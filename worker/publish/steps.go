@@ -1,0 +1,130 @@
+// Package publish lets a coordinator publish models to a model store, those of a follower and those of single jobs. It has nodes
+// take the steps of package finish, and itself numbers the models, moves the store's pointer and deletes old ones.
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"sync"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/follower"
+	"github.com/fathom-train/fathom/coordinator/remote"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/finish"
+	"github.com/fathom-train/fathom/worker/gate"
+	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
+)
+
+// Publisher is both the Surroundings and the Publisher of a coordinator.
+type Publisher struct {
+	keep  int
+	force bool
+	shelf finish.Shelf
+
+	// mu guards the course of the job that was last seen training.
+	mu       sync.Mutex
+	observed int64 // when that job was created
+	course   report.Run
+	// abandoned are the working folders of dead writers that have been warned of. mu guards them too.
+	abandoned []string
+}
+
+var _ follower.Complete = (*Publisher)(nil)
+
+// New returns a publisher. Of the models of single jobs, the newest keep ones stay, or all with 0. force publishes
+// such a model even if it fails the publishing gate, or has been overtaken.
+func New(keep int, force bool) *Publisher {
+	return &Publisher{keep: keep, force: force, shelf: finish.Shelf{Verifier: checkpoint.Verifier{Elsewhere: remote.VerifyElsewhere}}}
+}
+
+func (p *Publisher) judge(ctx context.Context, e *proto.Errand) (*report.Verdict, error) {
+	coordinator.Delegate(ctx, e)
+	return p.shelf.Judge(ctx, e, false)
+}
+
+// add exports a model to its store, with the gate's statistics, unless it is there and intact.
+func (p *Publisher) add(ctx context.Context, e *proto.Errand) error {
+	broken, err := p.shelf.Broken(ctx, e.GetModels(), e.GetName())
+	if err != nil {
+		return err
+	}
+	if broken {
+		coordinator.Delegate(ctx, e)
+	}
+	// Only a follower verifies what a node has written, because its next models build on it.
+	if err := p.shelf.Add(ctx, e, broken && !e.GetOnce()); err != nil {
+		return err
+	}
+	if err := trained.KeepRemovals(ctx, e.GetModels(), e.GetName()); err != nil {
+		return err
+	}
+	return gate.Copy(ctx, e.GetCheckpoint(), checkpoint.Join(e.GetModels(), e.GetName()))
+}
+
+// Observe implements follower.Reporter.
+func (p *Publisher) Observe(s *proto.JobStatus) { p.courseOf(s) }
+
+func (p *Publisher) courseOf(s *proto.JobStatus) report.Run {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if created := s.GetCreatedUnixNano(); p.observed != created {
+		p.observed, p.course = created, report.Run{}
+	}
+	p.course.Moments, p.course.Fields = report.AddMoment(p.course.Moments, s, time.Now()), report.AddFieldNorms(p.course.Fields, s)
+	return p.course
+}
+
+// Report implements follower.Reporter. The coordinator never explains a model itself, because that reads the data.
+func (p *Publisher) Report(ctx context.Context, e *proto.Errand) error {
+	at, s := checkpoint.Join(e.GetModels(), e.GetName()), e.GetJob()
+	if _, err := checkpoint.Modified(ctx, at, report.PageFile); !errors.Is(err, fs.ErrNotExist) {
+		return err // the page is written last
+	}
+	m, err := finish.New(s, "")
+	if err != nil {
+		return err
+	}
+	if m.Explainable() { // the warning is stored only if the node has left no result
+		m.Unexplained(cmp.Or(remote.ExplainElsewhere(ctx, e), errors.New("the node runs an older version")))
+	}
+	run := p.courseOf(s)
+	run.Scores, run.Spec = report.StatusOf(s).Scores, s.GetSpec()
+	run.Result, err = report.Read(ctx, checkpoint.Join(at, report.ResultFile))
+	if errors.Is(err, fs.ErrNotExist) || err == nil && run.Result.Artifact == nil { // the latter has only claimed the number
+		run.Result, err = m.Result, m.StoreResult(ctx, at)
+	}
+	if err != nil {
+		return err
+	}
+	page := report.Page{Title: s.GetJob(), Runs: []*report.Run{&run}}
+	return trained.WithBucket(ctx, at, func(b checkpoint.Bucket) error { return b.Create(ctx, report.PageFile, page.Write) })
+}
+
+// Findings implements follower.Reporter.
+func (*Publisher) Findings(ctx context.Context, model string) ([]byte, error) {
+	r, err := report.Read(ctx, checkpoint.Join(model, report.ResultFile))
+	if errors.Is(err, fs.ErrNotExist) { // a job was repeated whose model has been deleted
+		r, err = new(report.Result), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	models, name := checkpoint.Split(model, 1)
+	current, err := artifact.Newest(ctx, models)
+	if err != nil {
+		return nil, err
+	}
+	if current != name {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s as model %s, and the later model %s stays current: "+
+			"to go back, use fathom store back or --force-publish", report.Superseded, name, current))
+	}
+	return r.Findings()
+}

@@ -1,0 +1,158 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/follower"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+)
+
+// successor is the model of a job that is to become a store's current one.
+type successor struct {
+	models string
+	// hash is its own, and from that of the model that it continues, or "".
+	hash, from string
+	began      time.Time
+	job, model ledgerEntry
+	// name is the one that it has in the store already, or "". repeated says that it has been the current model.
+	name     string
+	repeated bool
+	// spent are the models with its hash whose names it cannot take.
+	spent []string
+}
+
+// newSuccessor reads what a store knows of a job that is done.
+func newSuccessor(ctx context.Context, models string, status *proto.JobStatus, j *job.Job) (s *successor, err error) {
+	s = &successor{models: models, hash: status.GetModelHash(), job: jobEntry(models, follower.IdentityOf(ctx))}
+	s.model = modelEntry(models, s.hash, j.Spec.Budget)
+	if j.Spec.From != nil {
+		s.from = j.Spec.From.StateHash
+	}
+	if s.began, err = s.job.began(ctx); err != nil {
+		return nil, err
+	}
+	if s.began.IsZero() {
+		s.began = time.Unix(0, status.GetCreatedUnixNano())
+	}
+	all, err := artifact.ReadLineage(ctx, models)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.findName(ctx, all, j); err != nil {
+		return nil, err
+	}
+	claimed, err := s.model.read(ctx, claimedFile)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range all {
+		if e.Manifest != nil && e.Manifest.StateHash == s.hash && (e.Name != cmp.Or(claimed, s.name) || e.Instead != "") {
+			s.spent = append(s.spent, e.Name)
+		}
+	}
+	return s, nil
+}
+
+// findName looks for the model in the store.
+func (s *successor) findName(ctx context.Context, all artifact.Lineage, j *job.Job) (err error) {
+	// A job that continues from the store has another hash each time, so it is known by its identity too.
+	for _, entry := range []ledgerEntry{s.model, s.job} {
+		if s.name, err = entry.read(ctx, publishedFile); err != nil || s.name != "" {
+			s.repeated = true
+			return err
+		}
+	}
+	if s.name, err = s.model.read(ctx, claimedFile); err != nil || s.name != "" {
+		return err
+	}
+	known, err := hashEntry(s.models, s.hash).began(ctx)
+	own := all.WithHash(s.hash)
+	if err != nil || !known.IsZero() || own == nil || own.Manifest.Compact() != j.Spec.Budget.Serves() {
+		return err
+	}
+	current, err := s.current(ctx)
+	s.name = own.Name
+	s.repeated = current != "" && artifact.CompareModels(s.models, own.Name, current) < 0
+	return err
+}
+
+// current returns the name of the store's current model, or "".
+func (s *successor) current(ctx context.Context) (string, error) {
+	name, err := (&artifact.Pointer{Store: s.models, Label: artifact.NewestName}).Model(ctx)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	return name, err
+}
+
+// check returns coordinator.HeldBack unless the model may replace the current one. was is its name if it has been published
+// already, so that the pointer must not move.
+func (s *successor) check(ctx context.Context, current string) (was string, err error) {
+	all, err := artifact.ReadLineage(ctx, s.models)
+	if err != nil {
+		return "", err
+	}
+	labels, err := artifact.Labels(ctx, s.models)
+	if err != nil {
+		return "", err
+	}
+	instead, err := artifact.Replacement(ctx, s.models, s.name)
+	if err != nil {
+		return "", err
+	}
+	now, parent := all.Named(current), all.WithHash(s.from)
+	switch gone := parent.Withdrawn(); {
+	case gone != nil:
+		return "", coordinator.HeldBack{"it continues from model " + gone.Name + ", which is withdrawn"}
+	case instead != "":
+		return "", coordinator.HeldBack{"the store has it already as model " + s.name + ", which is withdrawn"}
+	case now == nil:
+		return "", nil
+	case s.repeated, current != s.name && now.Descends(s.name):
+		return s.name, nil
+	case now.Manifest != nil && (now.Manifest.StateHash == s.from || now.Manifest.StateHash == s.hash):
+		return "", nil
+	case parent != nil && !slices.Contains(slices.Collect(maps.Values(labels)), parent.Name):
+		return "", coordinator.HeldBack{"it continues from model " + parent.Name + ", and would lose the data of the current model " + current + ": train it again from the store"}
+	}
+	at, err := artifact.PublishedAt(ctx, checkpoint.Join(s.models, current))
+	if err == nil && at.After(s.began) {
+		return "", coordinator.HeldBack{"another job has published model " + current + " since this one began"}
+	}
+	return "", err
+}
+
+// record tells the store that the model has been its current one, and returns its location.
+func (s *successor) record(ctx context.Context) (string, error) {
+	err := s.job.write(ctx, publishedFile, s.name)
+	if err == nil {
+		err = s.model.write(ctx, publishedFile, s.name)
+	}
+	return checkpoint.Join(s.models, s.name), err
+}
+
+// discard withdraws what was exported of a job's model if that is held back, so that no rollback leads to it. It returns why.
+func (s *successor) discard(ctx context.Context, why error) error {
+	if s.repeated || !errors.As(why, new(coordinator.HeldBack)) {
+		return why
+	}
+	current, err := s.current(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := artifact.ReadLineage(ctx, s.models)
+	if own := all.Named(s.name); own != nil && own.Instead == "" && !all.Named(current).Descends(own.Name) {
+		err = artifact.Withdraw(ctx, s.models, own.Name, current)
+	}
+	return cmp.Or(err, why)
+}

@@ -1,0 +1,141 @@
+package probe
+
+import (
+	"context"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trainer"
+)
+
+// Score is that of a model on the records.
+type Score struct {
+	AUC     float64 `json:"auc"`
+	LogLoss float64 `json:"logloss"`
+	// Losses has the log loss of every record, and Weights its weight. The mean weight is 1.
+	Losses  []float64 `json:"-"`
+	Weights []float64 `json:"-"`
+	records []model.Record
+
+	// Result has all metrics.
+	Result eval.Result `json:"-"`
+	// Tasks has the score of each task on the records that have its label. The figures above are then their weighted means.
+	Tasks []*Score `json:"-"`
+	// share is the part that a task has in these means.
+	share float64
+	// placed has the results of placements.
+	placed [2]struct{ shares, weights []float64 }
+	// part measures one of so many equal parts of the records.
+	part func(i, parts int) eval.Result
+}
+
+// ScoreOf scores records with the rows of a model and dense tensors. The batches are scored side by side, so rows must allow
+// several pulls at a time.
+func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]float32, records []*dataset.Batch) (*Score, error) {
+	scorer, err := trainer.NewScorer(j, rows, dense, model.Weights{})
+	if err != nil {
+		return nil, err
+	}
+	return scoreBy(ctx, scorer, j, records)
+}
+
+// Towers returns what runs the network of a retrieval task on batches.
+func Towers(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]float32) (func(*dataset.Batch) ([]float32, error), error) {
+	scorer, err := trainer.NewScorer(j, rows, dense, model.Weights{})
+	return func(b *dataset.Batch) ([]float32, error) { return scorer.Towers(ctx, &dataset.Records{Batch: *b}) }, err
+}
+
+// Predictions returns those that ScoreOf measures, record after record.
+func Predictions(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]float32, records ...*dataset.Batch) ([]float32, error) {
+	scorer, err := trainer.NewScorer(j, rows, dense, model.Weights{})
+	if err != nil {
+		return nil, err
+	}
+	return scorer.MeasuredAll(ctx, records)
+}
+
+func scoreBy(ctx context.Context, scorer *trainer.Scorer, j *job.Job, records []*dataset.Batch) (*Score, error) {
+	scores, err := scorer.MeasuredAll(ctx, records)
+	if err != nil {
+		return nil, err
+	}
+	var labels, weights []float32
+	for _, b := range records {
+		labels, weights = append(labels, b.Truth(0, b.N)...), append(weights, b.Samples...)
+	}
+	return NewScore(j.Head(), scores, labels, weights...), nil
+}
+
+// NewScore measures predictions against labels, with the weights of the records if they have any.
+func NewScore(head *model.Head, predictions, labels []float32, weights ...float32) *Score {
+	n, tasks := len(labels)/len(head.Tasks()), head.Tasks()
+	width := len(predictions) / max(1, n)
+	measure := func(lo, hi int) *eval.Accumulator {
+		block := &eval.Accumulator{}
+		head.MeasureWeighted(block, predictions[lo*width:hi*width], labels[lo*len(tasks):hi*len(tasks)], weights[min(lo, len(weights)):], nil)
+		return block
+	}
+	var blocks []*eval.Accumulator // those of workers and of predict, so that the log loss has the same bits
+	for lo := 0; lo < n; lo += job.EvaluationBlockRows {
+		blocks = append(blocks, measure(lo, min(lo+job.EvaluationBlockRows, n)))
+	}
+	s := scoreOf(head.Merge(blocks...))
+	s.part = func(i, parts int) eval.Result { return head.Merge(measure(i*n/parts, (i+1)*n/parts)) }
+	if head.Plain || n == 0 {
+		for _, r := range head.WeightedRecords(0, predictions, labels, weights) {
+			s.add(r)
+		}
+		return s
+	}
+	var total float64
+	for _, t := range tasks {
+		total += float64(t.Weight)
+	}
+	s.Losses, s.Weights = make([]float64, n), slices.Repeat([]float64{1}, n) // the losses include the weights, which differ by task
+	for k, t := range tasks {
+		own := scoreOf(s.Result.Parts[k])
+		own.share, s.Tasks = float64(t.Weight)/total, append(s.Tasks, own)
+		for i, r := range head.WeightedRecords(k, predictions, labels, weights) {
+			own.add(r)
+			s.Losses[i] += own.share * r.Loss * float64(r.Weight) * float64(n) / own.Result.Weight
+		}
+	}
+	return s
+}
+
+func scoreOf(r eval.Result) *Score { return &Score{AUC: r.AUC, LogLoss: r.LogLoss, Result: r} }
+
+func (s *Score) add(r model.Record) {
+	s.records, s.Losses = append(s.records, r), append(s.Losses, r.Loss)
+	s.Weights = append(s.Weights, float64(r.Weight)*float64(s.Result.Samples)/s.Result.Weight)
+}
+
+// Metric names what suits the tasks for telling small differences: the AUC of binary labels and rankings, the RMSE of a single
+// regression, and otherwise the loss. The accuracy of classes would hide all that does not change the likeliest one.
+func (s *Score) Metric() string {
+	parts := s.Result.Parts
+	if len(parts) == 0 {
+		parts = []eval.Result{s.Result}
+	}
+	switch {
+	case !slices.ContainsFunc(parts, func(r eval.Result) bool { return r.Type == model.Regression || r.Type == model.Multiclass }):
+		return eval.AUC
+	case len(parts) == 1 && parts[0].Type == model.Regression:
+		return eval.RMSE
+	}
+	return eval.LogLoss
+}
+
+// Worse returns by how much the score is worse than another one, in their Metric.
+func (s *Score) Worse(than *Score) float64 {
+	switch s.Metric() {
+	case eval.AUC:
+		return than.AUC - s.AUC
+	case eval.RMSE:
+		return s.Result.Values[eval.RMSE] - than.Result.Values[eval.RMSE]
+	}
+	return s.LogLoss - than.LogLoss
+}
