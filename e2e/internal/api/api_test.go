@@ -5,20 +5,20 @@ import (
 	"fmt"
 	"go/types"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
 const (
-	module = "github.com/fathom-train/fathom/"
-	list   = "testdata/released.txt"
+	module  = "github.com/fathom-train/fathom/"
+	scoring = "worker/scoring"
+	list    = "testdata/released.txt"
 )
 
 var release = flag.String("release", "", "add the API of the source tree in this directory to "+list)
 
-// Each line of the list is something that a release has exported. Lines are added, but never changed.
+// Each line of the list is something that a release has exported from worker/scoring, the only Go API. Lines are added, but never changed.
 func TestTheReleasedAPIIsStillThere(t *testing.T) {
 	if testing.Short() {
 		t.Skip("reads the source of all libraries")
@@ -36,12 +36,9 @@ func TestTheReleasedAPIIsStillThere(t *testing.T) {
 		}
 		return
 	}
-	now, has := read(t, "../../.."), map[string]bool{}
-	for _, line := range now.lines {
-		has[now.withoutAliases(line)] = true
-	}
+	now := read(t, "../../..")
 	for _, line := range released {
-		if !has[now.withoutAliases(line)] {
+		if !slices.Contains(now.lines, line) {
 			t.Errorf("released, but now missing or changed: %s", line)
 		}
 	}
@@ -49,15 +46,14 @@ func TestTheReleasedAPIIsStillThere(t *testing.T) {
 
 // api is what a source tree exports. A line has a name and, after a space, what programs may rely on.
 type api struct {
-	lines   []string
-	aliases map[string]string
+	lines []string
 }
 
 // read returns what the source tree in a folder exports.
 func read(t *testing.T, root string) *api {
-	a := &api{aliases: map[string]string{}}
-	for _, p := range typeCheck(t, target{root: root, pattern: "./...", tags: "s3only,nooperator", env: []string{"GOOS=linux", "GOARCH=amd64"}}) {
-		if p.Name() != "main" {
+	a := &api{}
+	for _, p := range typeCheck(t, target{root: root, pattern: "./" + scoring, tags: "s3only,nooperator", env: []string{"GOOS=linux", "GOARCH=amd64"}}) {
+		if path(p) == scoring {
 			a.addPackage(p)
 		}
 	}
@@ -65,18 +61,13 @@ func read(t *testing.T, root string) *api {
 }
 
 func (a *api) add(name string, facts ...any) {
-	if !strings.Contains(name, "/internal/") {
-		a.lines = append(a.lines, name+" "+fmt.Sprintln(facts...))
-	}
+	a.lines = append(a.lines, name+" "+fmt.Sprintln(facts...))
 }
 
 func (a *api) addPackage(p *types.Package) {
 	a.add(path(p), "package", p.Name())
 	for _, own := range p.Scope().Names() {
 		o, name := p.Scope().Lookup(own), path(p)+"."+own
-		if t, ok := o.(*types.TypeName); ok && t.IsAlias() {
-			a.aliases[name] = spell(types.Unalias(t.Type()))
-		}
 		if !o.Exported() {
 			continue
 		}
@@ -125,19 +116,6 @@ func (a *api) addFields(name, kind string, s *types.Struct) {
 			a.addFields(name, "promoted field", inner)
 		}
 	}
-}
-
-var qualified = regexp.MustCompile(`\w[\w./-]*\.\w+`)
-
-// withoutAliases makes two lines equal if a type has only moved, and left an alias behind.
-func (a *api) withoutAliases(line string) string {
-	name, facts, _ := strings.Cut(line, " ")
-	return name + " " + qualified.ReplaceAllStringFunc(facts, func(t string) string {
-		if target, ok := a.aliases[t]; ok {
-			return target
-		}
-		return t
-	})
 }
 
 func path(p *types.Package) string { return strings.TrimPrefix(p.Path(), module) }

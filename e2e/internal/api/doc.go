@@ -1,2 +1,2 @@
-// Package api tests by their types that programs written against a release still compile, and that fathom compiles for macOS.
+// Package api tests by their types that programs written against a released worker/scoring still compile, and that fathom compiles for macOS.
 package api
