@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -200,12 +201,8 @@ func (s *Server) shut() error {
 	open := slices.Collect(maps.Values(s.groups))
 	clear(s.groups)
 	s.mu.Unlock()
-	var wg sync.WaitGroup
 	errs := make([]error, len(open))
-	for i, h := range open {
-		wg.Go(func() { errs[i] = h.close() })
-	}
-	wg.Wait()
+	parallel.For(len(open), len(open), func(_, i int) { errs[i] = open[i].close() })
 	s.estate.close()
 	return errors.Join(errors.Join(errs...), s.mux.Close(), s.unlock())
 }

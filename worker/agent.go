@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -92,7 +92,7 @@ func New(cfg Config) (*Agent, error) {
 		return nil, errors.New("a worker needs a name and the address of a coordinator")
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	gemm.SetThreads(max(1, cfg.Threads))
+	parallel.SetThreads(max(1, cfg.Threads))
 	a := &Agent{
 		cfg:         cfg,
 		log:         cfg.Logger,

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // BF16Tiny is the least magnitude of a bfloat16 operand; see RoundBF16.
@@ -65,7 +66,7 @@ func runBF16(transA, transB bool, m, n, k int, a []float32, lda int, b []float32
 		share(m, n, k, av, bv, c, ldc, false, e)
 		return
 	}
-	parts := Threads()
+	parts := parallel.Threads()
 	if parts <= 1 || alone(m, n, k) {
 		multiplyBF16(m, n, k, av, bv, c, ldc, e, 0)
 		return

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // awkwardBF16 are operands at the edges of the conversion: ties up and down,
@@ -161,7 +162,7 @@ func (p *product) check(t *testing.T) {
 				parallelBF16(workers, p.m, p.n, p.k, a, b, got, p.ldc, Epilogue{})
 			default:
 				a.round, b.round = true, true
-				parallel(workers, p.m, p.n, p.k, a, b, got, p.ldc, false, Epilogue{})
+				multiplyInParts(workers, p.m, p.n, p.k, a, b, got, p.ldc, false, Epilogue{})
 			}
 			for i := range got {
 				if math.Float32bits(got[i]) != math.Float32bits(want[i]) {
@@ -253,7 +254,7 @@ func TestGemmBF16IsCloseToGemm(t *testing.T) {
 }
 
 func TestEpilogueInBF16GivesTheBitsOfSeparateCalls(t *testing.T) {
-	defer SetThreads(1)
+	defer parallel.SetThreads(1)
 	rng := rand.New(rand.NewPCG(8, 7))
 	for _, s := range [][3]int{{20, 40, 30}, {200, 50, 1290}, {15, 1100, 70}, {3, 4, 0}, {1, 30, 5}} {
 		p := newProduct(rng, false, true, s[0], s[1], s[2])
@@ -267,7 +268,7 @@ func TestEpilogueInBF16GivesTheBitsOfSeparateCalls(t *testing.T) {
 				kernel.ReLU(row, row)
 			}
 			for _, threads := range []int{1, 3} {
-				SetThreads(threads)
+				parallel.SetThreads(threads)
 				got := append([]float32(nil), p.c...)
 				GemmBF16With(false, true, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, got, p.ldc, Epilogue{Bias: bias, ReLU: true})
 				for i := range got {
@@ -290,13 +291,13 @@ func TestGemmBF16DoesNotAllocateOnceWarm(t *testing.T) {
 }
 
 func TestThreadsDoNotChangeTheResultInBF16(t *testing.T) {
-	defer SetThreads(1)
+	defer parallel.SetThreads(1)
 	rng := rand.New(rand.NewPCG(6, 7))
 	for _, s := range [][3]int{{300, 70, 60}, {20, 900, 70}} {
 		p := newProduct(rng, false, false, s[0], s[1], s[2])
 		var want []float32
 		for _, threads := range []int{1, 2, 3, 64} {
-			SetThreads(threads)
+			parallel.SetThreads(threads)
 			c := append([]float32(nil), p.c...)
 			GemmBF16(false, false, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, c, p.ldc)
 			if want == nil {

@@ -7,10 +7,11 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 func TestEpilogueGivesTheBitsOfSeparateCalls(t *testing.T) {
-	defer SetThreads(1)
+	defer parallel.SetThreads(1)
 	rng := rand.New(rand.NewPCG(8, 0))
 	for _, s := range [][3]int{{1, 1, 1}, {1, 70, 5}, {5, 1, 9}, {7, 17, 0}, {130, 33, 20}, {13, 1100, 450}, {300, 90, 61}, {123, 64, 16}, {121, 17, 30}, {246, 128, 416}, {6, 16, 3}} {
 		m, n, k := s[0], s[1], s[2]
@@ -27,7 +28,7 @@ func TestEpilogueGivesTheBitsOfSeparateCalls(t *testing.T) {
 			}
 			for _, path := range kernel.Paths() {
 				for _, threads := range []int{1, 3} {
-					SetThreads(threads)
+					parallel.SetThreads(threads)
 					restore, _ := kernel.SetPath(path)
 					got := make([]float32, m*n)
 					GemmWith(false, false, m, n, k, a, k, b, n, got, n, e)

@@ -14,13 +14,12 @@
 // slow to read (wide.go), or takes broader tiles (broad.go). The zeros of an operand that has many
 // are left out (sparse.go).
 //
-// Gemm is safe for concurrent use on distinct destinations.
+// A large product uses the caller's share of the thread budget (package parallel). Gemm is safe for concurrent use on distinct destinations.
 package gemm
 
 import (
 	"fmt"
 	"sync"
-	"sync/atomic"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 )
@@ -37,30 +36,6 @@ const (
 	// rowN is the width of the strips of a product that is a single row.
 	rowN = 64
 )
-
-// threads bounds the goroutines of one call.
-var threads atomic.Int32
-
-// SetThreads sets how many goroutines one call may use; the default is 1.
-func SetThreads(n int) { threads.Store(int32(max(1, n))) }
-
-// AllThreads returns the number of SetThreads, which those who occupy the threads share.
-func AllThreads() int { return max(1, int(threads.Load())) }
-
-// Threads returns how many goroutines one call may use.
-func Threads() int {
-	callers := max(1, occupants.Load())
-	return max(1, int((threads.Load()+callers-1)/callers))
-}
-
-// occupants counts the goroutines that share the threads.
-var occupants atomic.Int32
-
-// Occupy says that the caller computes beside others until it calls done. All who do so share the threads.
-func Occupy() (done func()) {
-	occupants.Add(1)
-	return func() { occupants.Add(-1) }
-}
 
 // operand is a matrix as the multiplication sees it, transposed or not:
 // element (i, j) is at data[i*row+j*col].

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 const guard = float32(-12345.5)
@@ -105,7 +106,7 @@ func TestGemmHasTheBitsOfTheDefinitionOnEveryPath(t *testing.T) {
 					if workers == 1 {
 						Gemm(transA, transB, m, n, k, a, lda, b, ldb, got, ldc, acc)
 					} else if k > 0 {
-						parallel(workers, m, n, k, view("A", transA, m, k, a, lda), view("B", transB, k, n, b, ldb), got, ldc, acc, Epilogue{})
+						multiplyInParts(workers, m, n, k, view("A", transA, m, k, a, lda), view("B", transB, k, n, b, ldb), got, ldc, acc, Epilogue{})
 					} else {
 						copy(got, want)
 					}
@@ -181,10 +182,10 @@ func TestGemmRejectsShortSlices(t *testing.T) {
 }
 
 func TestGemmDoesNotAllocateOnceWarm(t *testing.T) {
-	defer SetThreads(1)
+	defer parallel.SetThreads(1)
 	a, b, c := make([]float32, 1024*64), make([]float32, 64*64), make([]float32, 1024*64)
 	for _, threads := range []int{1, 2} {
-		SetThreads(threads)
+		parallel.SetThreads(threads)
 		for _, s := range [][3]int{{64, 64, 64}, {1, 64, 64}, {64, 1, 64}, {63, 61, 60}, {1024, 64, 64}} {
 			if n := testing.AllocsPerRun(20, func() { Gemm(false, true, s[0], s[1], s[2], a, 64, b, 64, c, 64, true) }); n > 0 {
 				t.Errorf("%d threads, %v: %v allocations per call, want 0", threads, s, n)
@@ -197,7 +198,7 @@ func TestGemmDoesNotAllocateOnceWarm(t *testing.T) {
 // piece, several blocks of k, single rows and columns; alone, added to C, and
 // with an epilogue.
 func TestThreadsDoNotChangeTheResult(t *testing.T) {
-	defer SetThreads(1)
+	defer parallel.SetThreads(1)
 	rng := rand.New(rand.NewPCG(5, 6))
 	shapes := [][3]int{
 		{300, 70, 240}, {143, 90, 400}, {550, 17, 500}, {560, 16, 480}, {518, 64, 130}, {760, 11, 513}, {70, 900, 70}, {1, 2000, 600}, {2000, 1, 600},
@@ -225,7 +226,7 @@ func TestThreadsDoNotChangeTheResult(t *testing.T) {
 			} {
 				var want []float32
 				for _, threads := range []int{1, 2, 3, 64} {
-					SetThreads(threads)
+					parallel.SetThreads(threads)
 					c := append([]float32(nil), before...)
 					f(c)
 					if want == nil {

@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // A call of fewer multiply-adds stays on one goroutine: waking another costs more.
@@ -23,12 +25,12 @@ func alone(m, n, k int) bool {
 
 // share computes the product on as many goroutines as pay.
 func share(m, n, k int, a, b operand, c []float32, ldc int, accumulate bool, e Epilogue) {
-	parts := Threads()
+	parts := parallel.Threads()
 	if parts <= 1 || alone(m, n, k) {
 		multiply(m, n, k, a, b, c, ldc, accumulate, e, 0)
 		return
 	}
-	parallel(parts, m, n, k, a, b, c, ldc, accumulate, e)
+	multiplyInParts(parts, m, n, k, a, b, c, ldc, accumulate, e)
 }
 
 // rowPiece is how many elements of a single row or column of C are taken at a
@@ -67,8 +69,8 @@ var teams = sync.Pool{New: func() any {
 	return t
 }}
 
-// parallel computes the product on up to parts goroutines.
-func parallel(parts, m, n, k int, a, b operand, c []float32, ldc int, accumulate bool, e Epilogue) {
+// multiplyInParts computes the product on up to parts goroutines.
+func multiplyInParts(parts, m, n, k int, a, b operand, c []float32, ldc int, accumulate bool, e Epilogue) {
 	t := teams.Get().(*team)
 	t.m, t.n, t.k, t.a, t.b, t.c, t.ldc, t.accumulate, t.e = m, n, k, a, b, c, ldc, accumulate, e
 	t.cut(parts)

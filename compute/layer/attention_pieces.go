@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // pieceBytes is about how much Forward and Backward take through all their
@@ -22,7 +22,7 @@ func (a *SelfAttention) PieceSize() int {
 // as many goroutines as a product may have.
 func (a *SelfAttention) inPieces(p, dp [][]float32, dx, dy []float32) {
 	size := a.PieceSize()
-	workers := min(gemm.Threads(), (a.n+size-1)/size)
+	workers := min(parallel.Threads(), (a.n+size-1)/size)
 	for len(a.scratch) < workers {
 		a.scratch = append(a.scratch, attentionScratch{})
 	}

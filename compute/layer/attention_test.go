@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -152,7 +152,7 @@ func TestSoftmaxBearsLargeScores(t *testing.T) {
 // One goroutine and several must give the same bits, whatever pieces the
 // samples are cut into.
 func TestSelfAttentionIsTheSameOnAnyNumberOfGoroutines(t *testing.T) {
-	defer gemm.SetThreads(1)
+	defer parallel.SetThreads(1)
 	for _, a := range []SelfAttention{
 		{Fields: 7, In: 64, Out: 64, Heads: 2, Residual: true, Rate: 0.2},
 		{Fields: 39, In: 16, Out: 64, Heads: 2, Residual: true, Scale: true, Norm: true},
@@ -165,7 +165,7 @@ func TestSelfAttentionIsTheSameOnAnyNumberOfGoroutines(t *testing.T) {
 		}
 		x, dy := values(100, n*a.Fields*a.In), values(101, n*a.Fields*a.Out)
 		run := func(threads, n int) (y, dx []float32, dp [][]float32) {
-			gemm.SetThreads(threads)
+			parallel.SetThreads(threads)
 			b := SelfAttention{Fields: a.Fields, In: a.In, Out: a.Out, Heads: a.Heads, Residual: a.Residual, Scale: a.Scale, Norm: a.Norm, Peri: a.Peri, Rate: a.Rate}
 			for _, w := range p {
 				dp = append(dp, make([]float32, len(w)))

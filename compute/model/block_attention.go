@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/layer"
 	"github.com/fathom-train/fathom/compute/onnx"
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 var (
@@ -34,7 +34,7 @@ func buildSelfAttention(b *site, in shape) (op, error) {
 		graph:    func(g *onnx.Graph, p, x []onnx.Value) onnx.Value { return l.Graph(g, p, x[0]) },
 	}
 	if b.Dropout == 0 { // which elements are dropped depends on their place in the lane
-		o.goOn, o.pieceSamples = l.Continue, func() int { return 2 * gemm.Threads() * l.PieceSize() }
+		o.goOn, o.pieceSamples = l.Continue, func() int { return 2 * parallel.Threads() * l.PieceSize() }
 	}
 	return o, nil
 }

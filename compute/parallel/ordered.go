@@ -6,8 +6,6 @@ import (
 	"math"
 	"slices"
 	"sync"
-
-	"github.com/fathom-train/fathom/compute/gemm"
 )
 
 // Ordered is a parallel map that hands on its results in order. A piece of work is a P with its number, and goes through Read, Work
@@ -15,7 +13,7 @@ import (
 type Ordered[P any] struct {
 	// Threads bounds the goroutines, of which the caller's is number 0. At most two pieces for each exist at a time.
 	//
-	// The threads share those of package gemm. So a caller that takes gemm.Threads() gets all cores, or only its share of them if
+	// The threads share the thread budget. So a caller that takes Threads() gets all cores, or only its share of them if
 	// it is itself a piece of another map.
 	Threads int
 	// Read begins the pieces, one at a time. It returns io.EOF after the last one. If it is nil, Pieces is their number.
@@ -42,7 +40,7 @@ func (m Ordered[P]) Run(ctx context.Context) error {
 	if m.Threads > 1 {
 		ring = 2 * m.Threads
 		for range m.Threads {
-			defer gemm.Occupy()()
+			defer Occupy()()
 		}
 	}
 	r := &run[P]{Ordered: m, ctx: ctx, cancel: cancel, pieces: make([]P, ring), computed: make([]bool, ring),

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-
-	"github.com/fathom-train/fathom/compute/gemm"
 )
 
 func TestPiecesAreReadOneAtATimeUpToAnError(t *testing.T) {
@@ -143,11 +141,11 @@ func TestCancellationEndsAnOrderedMap(t *testing.T) {
 }
 
 func TestNestedMapsShareTheThreads(t *testing.T) {
-	defer gemm.SetThreads(gemm.Threads())
-	gemm.SetThreads(12)
+	defer SetThreads(Threads())
+	SetThreads(12)
 	for pieces, want := range map[int]int{1: 12, 4: 3, 100: 1} {
-		err := InOrder(t.Context(), pieces, gemm.Threads(), func(context.Context, int, int, *int) error {
-			if got := gemm.Threads(); got != want {
+		err := InOrder(t.Context(), pieces, Threads(), func(context.Context, int, int, *int) error {
+			if got := Threads(); got != want {
 				return fmt.Errorf("each of %d pieces has %d threads, want %d", pieces, got, want)
 			}
 			return nil

@@ -2,7 +2,9 @@ package parallel
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
+	"sync/atomic"
 	"testing"
 )
 
@@ -19,5 +21,23 @@ func TestTheLowestErrorWinsEvenIfItComesLast(t *testing.T) {
 	})
 	if !slices.Equal(got, []int{0, 1, 4, 9}) || fmt.Sprint(err) != "piece 0" {
 		t.Errorf("got %v and the error %v", got, err)
+	}
+}
+
+func TestForCallsEachNumberOnceAndNoThreadTwiceAtATime(t *testing.T) {
+	for _, threads := range []int{0, 1, 3, 200} {
+		calls := make([]int, 100)
+		busy := make([]atomic.Bool, max(1, threads))
+		For(len(calls), threads, func(thread, i int) {
+			if busy[thread].Swap(true) {
+				t.Errorf("two calls overlap on thread %d of %d", thread, threads)
+			}
+			runtime.Gosched()
+			calls[i]++
+			busy[thread].Store(false)
+		})
+		if slices.Min(calls) != 1 || slices.Max(calls) != 1 {
+			t.Errorf("%d threads made these calls: %v", threads, calls)
+		}
 	}
 }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -19,7 +19,7 @@ const threadsMax = 8
 
 // readShards writes all rows of a source, and takes its tensors.
 func (w *writer) readShards(ctx context.Context, src Source, head Head) error {
-	threads, atOnce := min(runtime.GOMAXPROCS(0), threadsMax), 1
+	threads, atOnce := parallel.Cores(threadsMax), 1
 	if head.Concurrent {
 		atOnce = max(1, min(threads, src.Shards()))
 	}

@@ -1,7 +1,6 @@
 package artifact
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,9 +10,8 @@ import (
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/internal/durable"
 	"github.com/fathom-train/fathom/ps/newfile"
@@ -181,22 +179,16 @@ func (w *writer) write(ctx context.Context, src Source) (*Manifest, error) {
 
 // finishTables ends their files side by side, because each waits for the disk. inc is nil unless the artifact is incremental.
 func (w *writer) finishTables(inc *increment) ([]Table, error) {
-	tables, errs := make([]Table, len(w.tables)), make([]error, len(w.tables))
-	var all errgroup.Group
-	all.SetLimit(threadsMax)
-	for i, t := range w.tables {
-		all.Go(func() error {
-			if tables[i], errs[i] = t.finish(); errs[i] == nil && inc != nil {
-				errs[i] = inc.layer(w.dir, i, &tables[i], t.precision)
-			}
-			return nil
-		})
-	}
-	all.Wait()
-	if len(tables) == 0 {
+	if len(w.tables) == 0 {
 		return nil, nil // as a manifest without tables is written
 	}
-	return tables, cmp.Or(errs...)
+	return parallel.Map(len(w.tables), threadsMax, func(i int) (Table, error) {
+		table, err := w.tables[i].finish()
+		if err == nil && inc != nil {
+			err = inc.layer(w.dir, i, &table, w.tables[i].precision)
+		}
+		return table, err
+	})
 }
 
 // ascending writes rows that their shard has sorted.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -104,7 +105,7 @@ func (m *model) lookup(version uint64, images []*image, req *wire.PullRequest, d
 		dst = dst[n:]
 	}
 	if threads > 1 {
-		sideBySide(threads, len(parts), func(_, at int) { m.lookupRows(version, images, req, at, parts[at]) })
+		parallel.For(len(parts), threads, func(_, at int) { m.lookupRows(version, images, req, at, parts[at]) })
 	}
 	for _, id := range req.Dense {
 		i := m.tensorIndex(id)
@@ -132,7 +133,7 @@ func (m *model) lookupRows(version uint64, images []*image, req *wire.PullReques
 		return
 	}
 	width := m.tables[i].width
-	sideBySide(threads, threads, func(_, part int) {
+	parallel.For(threads, threads, func(_, part int) {
 		lo, hi := part*len(keys)/threads, (part+1)*len(keys)/threads
 		m.lookupKeys(version, images, req.Scoring, i, keys[lo:hi], dst[lo*width:hi*width])
 	})

@@ -5,6 +5,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -59,7 +60,7 @@ func (m *model) stepAll(step optim.Step, img *image) {
 	for len(m.merges) < threads {
 		m.merges = append(m.merges, new(merge))
 	}
-	sideBySide(threads, n, func(thread, i int) { update(m.merges[thread], i) })
+	parallel.For(n, threads, func(thread, i int) { update(m.merges[thread], i) })
 	for _, g := range m.merges {
 		g.forget()
 	}

@@ -2,8 +2,8 @@ package fsm
 
 import (
 	"runtime"
-	"sync"
-	"sync/atomic"
+
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // threadFloats is the least work that pays for another thread.
@@ -14,7 +14,7 @@ const rowUpdateCost = 2
 
 // threadsFor returns how many threads should share n tables with so many numbers in all.
 func threadsFor(n, floats int) int {
-	return max(1, min(runtime.GOMAXPROCS(0), n, floats/threadFloats))
+	return max(1, parallel.Cores(min(n, floats/threadFloats)))
 }
 
 // threadsWithin returns how many threads should share so many numbers of one table. Half of the processors are left to
@@ -24,18 +24,4 @@ func threadsWithin(floats int) int {
 		return 1
 	}
 	return max(1, min(runtime.GOMAXPROCS(0)/2, floats/threadFloats))
-}
-
-// sideBySide calls f for 0 to n-1 on so many threads. Tables share no state, so their order does not matter.
-func sideBySide(threads, n int, f func(thread, i int)) {
-	var next atomic.Int64
-	var all sync.WaitGroup
-	for thread := range threads {
-		all.Go(func() {
-			for i := int(next.Add(1) - 1); i < n; i = int(next.Add(1) - 1) {
-				f(thread, i)
-			}
-		})
-	}
-	all.Wait()
 }

@@ -47,7 +47,7 @@ const tablesAtOnce = 8
 
 // eachTable works on so many tables side by side.
 func eachTable[T any](n int, f func(table int) (T, error)) ([]T, error) {
-	return parallel.Map(n, min(runtime.GOMAXPROCS(0), tablesAtOnce), f)
+	return parallel.Map(n, parallel.Cores(tablesAtOnce), f)
 }
 
 // forEachTable is eachTable for work that has no result and cannot fail.

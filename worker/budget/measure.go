@@ -2,7 +2,6 @@ package budget
 
 import (
 	"context"
-	"runtime"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
@@ -52,7 +51,7 @@ func (m *full) measure(ctx context.Context, records *probe.Records, tables []*se
 		})
 	}
 	frequencies := probe.NewRows(m.frequencies, len(m.trained.net.Sources)) // the pieces read the same values again and again
-	threads := make([]measurer, min(runtime.GOMAXPROCS(0), measuringThreads))
+	threads := make([]measurer, parallel.Cores(measuringThreads))
 	return parallel.InOrder(ctx, len(records.Pieces), len(threads), func(ctx context.Context, thread, piece int, result *[]reads) error {
 		own, b := &threads[thread], recalled.into(records.Pieces[piece], piece)
 		*result = resized(*result, len(tables))

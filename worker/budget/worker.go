@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -58,7 +58,7 @@ func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error 
 		}
 		if order.Pass != "" {
 			w.open.crew.stop()
-			defer gemm.SetThreads(gemm.AllThreads()) // opening a model changes them
+			defer parallel.SetThreads(parallel.AllThreads()) // opening a model changes them
 			return w.open.pass(ctx, order.Task, location, root, b, from)
 		}
 		// The more workers there are, the sooner another one takes the candidates that this one could begin.
@@ -81,7 +81,7 @@ func (w *Worker) turnTo(ctx context.Context, location, root, hash string) error 
 	w.open.store = frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: hash}
 	open := w.open.open
 	w.open.open = func(ctx context.Context) (measured, final *full, err error) {
-		defer gemm.SetThreads(gemm.AllThreads()) // opening a model changes them
+		defer parallel.SetThreads(parallel.AllThreads()) // opening a model changes them
 		return open(ctx)
 	}
 	return nil

@@ -1,8 +1,7 @@
 package dataset
 
 import (
-	"runtime"
-
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
@@ -19,7 +18,7 @@ const (
 )
 
 // decoders returns how many threads decode units side by side.
-func decoders() int { return min(runtime.GOMAXPROCS(0), decodersMax) }
+func decoders() int { return parallel.Cores(decodersMax) }
 
 // DecodingBytes is about how much memory the threads of a worker take while they decode records of so many values.
 func DecodingBytes(values int) uint64 {

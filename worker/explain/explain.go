@@ -13,7 +13,6 @@ import (
 	"sync"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/proto/control"
@@ -232,7 +231,7 @@ func (l *baseline) chance(ctx context.Context, m *probe.Model, s *dataset.Sample
 // mixed is dataset.Sample.Mixed in pieces. Several goroutines may call it.
 func mixed(s *dataset.Sample, rows, donors []int, column string) []*dataset.Batch {
 	n := (len(rows) + probe.PieceRows - 1) / probe.PieceRows
-	pieces, _ := parallel.Map(n, gemm.Threads(), func(i int) (*dataset.Batch, error) { // it cannot fail
+	pieces, _ := parallel.Map(n, parallel.Threads(), func(i int) (*dataset.Batch, error) { // it cannot fail
 		lo, hi := i*probe.PieceRows, min((i+1)*probe.PieceRows, len(rows))
 		return s.Mixed(rows[lo:hi], donors[lo:hi], column), nil
 	})

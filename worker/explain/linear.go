@@ -3,7 +3,6 @@ package explain
 import (
 	"context"
 	"math"
-	"runtime"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
@@ -132,7 +131,7 @@ func (l *baseline) scoreAll(ctx context.Context, s *dataset.Sample) (eval.Result
 // measure gets and scores n pieces side by side.
 func (l *baseline) measure(ctx context.Context, n int, piece func(i int) coded) (eval.Result, error) {
 	all := &eval.Accumulator{}
-	err := parallel.InOrder(ctx, n, min(runtime.GOMAXPROCS(0), codedThreads), func(_ context.Context, _, i int, p *Scored) error {
+	err := parallel.InOrder(ctx, n, parallel.Cores(codedThreads), func(_ context.Context, _, i int, p *Scored) error {
 		c := piece(i)
 		p.Batch, p.Predictions = c.Batch, l.predict(p.Predictions[:0], c)
 		return nil

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
@@ -263,7 +262,7 @@ func beginSegments(ctx context.Context, r *report.Result, a *artifact.Artifact, 
 
 func addSegments(ctx context.Context, r *report.Result, a *artifact.Artifact, j *job.Job, data *samples, sample *dataset.Sample) error {
 	split := r.Calibration.Split
-	gemm.SetThreads(runtime.GOMAXPROCS(0))
+	parallel.SetThreads(runtime.GOMAXPROCS(0))
 	scorer, err := trained.Single(a, j).Scorer()
 	if err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
@@ -70,7 +70,7 @@ func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 		return h.search.Score(ctx, e, h.DataRoot)
 	}
 	h.search.Free()
-	defer gemm.SetThreads(gemm.AllThreads()) // the steps take all processors
+	defer parallel.SetThreads(parallel.AllThreads()) // the steps take all processors
 	// The node's role may not allow it to write.
 	err := trained.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 	if err != nil {

@@ -3,7 +3,6 @@ package gate
 import (
 	"cmp"
 	"math"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -34,7 +33,7 @@ func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field, ti
 	m.Cardinality, m.leastCardinality, m.fitted = map[string]float64{}, map[string]float64{}, map[string]bool{}
 	fields = slices.DeleteFunc(slices.Clone(fields), job.Field.Crossed) // their members are checked
 	missing := missingKeys(fields)
-	all, _ := parallel.Map(len(fields), min(runtime.GOMAXPROCS(0), fieldsAtOnce), func(f int) (valuePairs, error) { // it cannot fail
+	all, _ := parallel.Map(len(fields), parallel.Cores(fieldsAtOnce), func(f int) (valuePairs, error) { // it cannot fail
 		// The values of a time, or of a partition such as hour=7, tell only how long the period is.
 		column := cmp.Or(fields[f].Column, fields[f].Name)
 		if fields[f].ExpectsNewValues() || column == timeColumn || strings.Contains("/"+m.files[0], "/"+column+"=") {
@@ -126,7 +125,7 @@ func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records
 		half = sample.N / 2
 	}
 	missing := missingKeys(fields)
-	all, err := parallel.Map(len(fields), min(runtime.GOMAXPROCS(0), fieldsAtOnce), func(f int) (fieldValues, error) {
+	all, err := parallel.Map(len(fields), parallel.Cores(fieldsAtOnce), func(f int) (fieldValues, error) {
 		if !by.Plan.Tells(by.Job.Spec.Embedding, f) || fields[f].ExpectsNewValues() {
 			return fieldValues{}, nil
 		}

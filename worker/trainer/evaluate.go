@@ -7,8 +7,8 @@ import (
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -161,7 +161,7 @@ func (t *Trainer) gatherAndScore(s *slot, head *model.Head) []float32 {
 		t.gather(s, false)
 		return t.score(s, head)
 	}
-	size := min(evalRows, t.spanSamples()*gemm.Threads())
+	size := min(evalRows, t.spanSamples()*parallel.Threads())
 	t.lines.load(s)
 	t.logits = t.logits[:0]
 	for lo := 0; lo < s.data.N; lo += size {

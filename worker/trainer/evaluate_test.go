@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 func TestBlocksSideBySideHaveTheBitsOfSingleOnes(t *testing.T) {
-	defer gemm.SetThreads(gemm.Threads())
+	defer parallel.SetThreads(parallel.Threads())
 	c := newCluster(t, parse(t, "spec.train.epochs=1"), 2)
 	c.trainAll(t, [][]int{{0, 1}, {2, 3}}, c.steps())
 	split, _ := c.data.Split("test")
@@ -20,7 +20,7 @@ func TestBlocksSideBySideHaveTheBitsOfSingleOnes(t *testing.T) {
 	for lo := int64(0); lo < split.Rows(); lo += 37 {
 		blocks = append(blocks, trainer.Range{Lo: lo, Hi: min(lo+37, split.Rows())})
 	}
-	gemm.SetThreads(1)
+	parallel.SetThreads(1)
 	var want [][]byte
 	for _, b := range blocks {
 		acc, err := c.trainer(t).Evaluate(t.Context(), "test", c.steps(), b.Lo, b.Hi)
@@ -31,7 +31,7 @@ func TestBlocksSideBySideHaveTheBitsOfSingleOnes(t *testing.T) {
 	}
 	refused := errors.New("the coordinator refuses the last block")
 	for _, threads := range []int{1, 16} {
-		gemm.SetThreads(threads)
+		parallel.SetThreads(threads)
 		var got [][]byte
 		err := c.trainer(t).EvaluateBlocks(t.Context(), "test", c.steps(), blocks, func(block int, acc *eval.Accumulator) error {
 			if got = append(got, acc.Append(nil)); block == len(blocks)-1 {

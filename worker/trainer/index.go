@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -250,7 +250,7 @@ func (s *slot) offsets() []int32 {
 	if len(s.data.Offsets) == 0 {
 		s.data.Offsets = grow(s.data.Offsets, s.data.N*s.data.Fields+1)
 		s.data.Offsets[0] = 0
-		gemm.Divide(gemm.Parts(len(s.index.words)), s.data.N, s, (*slot).restoreOffsets)
+		parallel.Divide(parallel.Parts(len(s.index.words)), s.data.N, s, (*slot).restoreOffsets)
 	}
 	return s.data.Offsets
 }

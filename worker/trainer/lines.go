@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // This example has two samples with the fields user and tags, and rows of a first-order weight and 20 dimensions.
@@ -83,7 +83,7 @@ func (l *lines) load(s *slot) {
 	for i := range l.strips {
 		zeroLines(&l.strips[i].values, l.rows, l.rows+s.data.Fields)
 	}
-	gemm.Divide(l.parts(l.rows), l.rows, l, (*lines).loadRows)
+	parallel.Divide(l.parts(l.rows), l.rows, l, (*lines).loadRows)
 }
 
 // eachTable calls f for the rows [from, to) of each table that are among the lines [lo, hi), with the first of their lines.
@@ -129,7 +129,7 @@ func (l *lines) store() {
 		r := &l.slot.tables[i]
 		r.grads = grow(r.grads, len(r.values))
 	}
-	gemm.Divide(l.parts(l.rows), l.rows, l, (*lines).storeRows)
+	parallel.Divide(l.parts(l.rows), l.rows, l, (*lines).storeRows)
 }
 
 func (l *lines) storeRows(lo, hi int) {
@@ -150,7 +150,7 @@ func zeroLines(l *kernel.Lines, first, n int) {
 }
 
 // parts returns how many threads should move so many rows.
-func (l *lines) parts(rows int) int { return gemm.Parts(rows * len(l.strips) * kernel.Line) }
+func (l *lines) parts(rows int) int { return parallel.Parts(rows * len(l.strips) * kernel.Line) }
 
 // span is n samples of the slot from the first on, with their part of the model's input or of its gradient.
 type span struct {
@@ -174,7 +174,7 @@ func (l *lines) occurrences(from, to int32) kernel.Marked {
 }
 
 // gather sets the input. Threads take some samples each.
-func (p span) gather(threads int) { gemm.Divide(threads, p.n, p, span.gatherSamples) }
+func (p span) gather(threads int) { parallel.Divide(threads, p.n, p, span.gatherSamples) }
 
 func (p span) gatherSamples(lo, hi int) {
 	x := &p.slot.index
@@ -209,7 +209,7 @@ func (p span) scatter(threads int) {
 		return
 	}
 	p.slot.offsets() // before the threads ask
-	gemm.Divide(threads, p.slot.data.Fields, p, span.scatterFields)
+	parallel.Divide(threads, p.slot.data.Fields, p, span.scatterFields)
 }
 
 func (p span) scatterFields(lo, hi int) {

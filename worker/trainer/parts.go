@@ -1,11 +1,9 @@
 package trainer
 
 import (
-	"sync/atomic"
-
-	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/layer"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // partSamples is the least number of samples that pays for a thread of its own.
@@ -82,12 +80,7 @@ func (t *Trainer) computeParts(s *slot) (usable bool) {
 	return s.usable()
 }
 
-// sideBySide runs tasks on so many threads, which begin them in their order.
+// sideBySide runs tasks on the given number of threads, which begin them in their order.
 func sideBySide(threads int, tasks []func()) {
-	var next atomic.Int64
-	gemm.Divide(threads, len(tasks), tasks, func(tasks []func(), _, _ int) {
-		for i := next.Add(1) - 1; i < int64(len(tasks)); i = next.Add(1) - 1 {
-			tasks[i]()
-		}
-	})
+	parallel.For(len(tasks), threads, func(_, i int) { tasks[i]() })
 }

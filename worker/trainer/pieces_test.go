@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 )
 
@@ -72,14 +72,14 @@ func TestLaneInPiecesHasTheBitsOfTheWhole(t *testing.T) {
 
 // It is not parallel, because the number of threads belongs to the process.
 func TestThreadsOfALaneKeepItsBits(t *testing.T) {
-	defer gemm.SetThreads(1)
+	defer parallel.SetThreads(1)
 	for _, norm := range []string{"true", "false"} {
 		j, err := job.Parse("bench.yaml", []byte(benchJob), []string{"spec.model={name: deepfm, embedding_dim: 18, hidden: [133], dropout: 0.2, batch_norm: " + norm + "}"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		lane := func(threads int) []float32 {
-			gemm.SetThreads(threads)
+			parallel.SetThreads(threads)
 			tr := benchTrainer(t, j)
 			tr.separate = nil
 			if threads == 1 {

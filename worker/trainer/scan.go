@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -52,7 +51,7 @@ func (t *Trainer) openScan(ctx context.Context, split string, version uint64) (*
 		return nil, fmt.Errorf("the data have no %s split", split)
 	}
 	c := &scan{t: t, split: split, data: data, version: version, dense: &denseSet{values: t.takeDense()}}
-	c.threads = min(max(pullersMin, gemm.Threads()), scorersThatFit(t.scoringBytes(evalRows, true)))
+	c.threads = min(max(pullersMin, parallel.Threads()), scorersThatFit(t.scoringBytes(evalRows, true)))
 	if err := t.cfg.Weights.Pull(ctx, version, nil, c.dense.values); err != nil {
 		c.close()
 		return nil, err

@@ -34,7 +34,7 @@ type Scorer struct {
 
 // NewScorer returns a Scorer of a model with the given dense tensors. Weights answers it with rows
 // of keys in any order. All Scorers of a model share packed. If that is nil, the weights are not packed, and
-// the threads of package gemm share each product, which suits large batches.
+// the threads of the process share each product, which suits large batches.
 func NewScorer(j *job.Job, w Weights, dense [][]float32, packed model.Weights) (*Scorer, error) {
 	t, err := build(Config{Job: j, Weights: w}, nil)
 	if err != nil {

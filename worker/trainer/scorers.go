@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -33,9 +32,6 @@ func (t *Trainer) scoringBytes(rows int, pulls bool) int {
 	return 4*samples*numbers + scoredValueBytes*rows*t.cfg.Job.Spec.Data.TypicalValues()
 }
 
-// Ordered is the parallel map through which everything is scored. The commands cannot import its package.
-type Ordered[P any] = parallel.Ordered[P]
-
 // Team has a Scorer of one model for each thread of an Ordered map.
 type Team struct{ scorers []*Scorer }
 
@@ -45,7 +41,7 @@ func (s *Scorer) Team() Team {
 		s.team = make([]*Scorer, s.fitting())
 		s.team[0] = s
 	}
-	return Team{s.team[:min(len(s.team), gemm.Threads())]}
+	return Team{s.team[:min(len(s.team), parallel.Threads())]}
 }
 
 // fitting returns how many threads have room, each for all members of an ensemble.

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestLongHistoriesAreScoredByFewerThreads(t *testing.T) {
-	defer gemm.SetThreads(gemm.Threads())
-	gemm.SetThreads(96)
+	defer parallel.SetThreads(parallel.Threads())
+	parallel.SetThreads(96)
 	threads := func(events int) int {
 		j, err := job.Parse("job.yaml", fmt.Appendf(nil, `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: j}, spec: {
 data: {format: csv, train: [a.csv], fields: [{name: user}, {name: item}, {name: seen, sequence: history, share: item, separator: "|"}]},

@@ -3,7 +3,7 @@ package trainer
 import (
 	"runtime"
 
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // When the records of a split come for the second time, its values are numbered anew in the order of their tables and keys.
@@ -48,7 +48,7 @@ func (c *runCache) sort(r *cachedRecords, fields *fieldTables) {
 
 // eachLane divides some lanes among all threads. Training waits meanwhile, so it ignores that the threads are occupied.
 func eachLane(lanes []*keptLane, f func([]*keptLane)) {
-	gemm.Divide(runtime.GOMAXPROCS(0), len(lanes), lanes, func(lanes []*keptLane, lo, hi int) { f(lanes[lo:hi]) })
+	parallel.Divide(runtime.GOMAXPROCS(0), len(lanes), lanes, func(lanes []*keptLane, lo, hi int) { f(lanes[lo:hi]) })
 }
 
 // fold gives each open value without a row the place of its common row, and leaves the others unnumbered.

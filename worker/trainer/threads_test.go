@@ -4,13 +4,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // It is not parallel, because the number of threads belongs to the process.
 func TestLanesSideBySideAndRelaysKeepTheModel(t *testing.T) {
-	defer gemm.SetThreads(1)
+	defer parallel.SetThreads(1)
 	for _, sets := range [][]string{
 		{},
 		{"spec.train.transfer=bf16", "spec.train.clip_norm=0.5", "spec.model.hidden=[17, 7]"},
@@ -21,10 +21,10 @@ func TestLanesSideBySideAndRelaysKeepTheModel(t *testing.T) {
 		{"spec.search={strategy: dnis, budget: {fraction: 0.5}}"},
 	} {
 		sets = append(sets, "spec.train.lanes=11", "spec.train.batch_size=500")
-		gemm.SetThreads(1)
+		parallel.SetThreads(1)
 		alone := newCluster(t, parse(t, sets...), 1)
 		alone.trainAll(t, [][]int{{0}, {1}, {2}, {3}, {4}, {5}, {6}, {7}, {8}, {9}, {10}}, alone.steps())
-		gemm.SetThreads(3)
+		parallel.SetThreads(3)
 		for _, relayed := range []bool{false, true} {
 			c := newCluster(t, parse(t, sets...), 4)
 			c.relayed = relayed
@@ -38,12 +38,12 @@ func TestLanesSideBySideAndRelaysKeepTheModel(t *testing.T) {
 
 // It is not parallel, because the number of threads belongs to the process.
 func TestMoreThreadsThanLanesKeepTheModel(t *testing.T) {
-	defer gemm.SetThreads(1)
+	defer parallel.SetThreads(1)
 	for _, extra := range []string{"spec.train.pipeline_depth=0", "spec.train.compute=bf16", "spec.embedding.min_count=3"} {
 		sets := []string{extra, "spec.train.lanes=2", "spec.train.batch_size=1200", "spec.model.batch_norm=false"}
 		var hashes []string
 		for _, threads := range []int{1, 2, 9} {
-			gemm.SetThreads(threads)
+			parallel.SetThreads(threads)
 			c := newCluster(t, parse(t, sets...), 1)
 			c.trainAll(t, [][]int{{0, 1}}, c.steps())
 			hashes = append(hashes, c.hash())
@@ -56,8 +56,8 @@ func TestMoreThreadsThanLanesKeepTheModel(t *testing.T) {
 
 // Lane 0 is held in the middle of its computation until another lane of the same worker has been pushed.
 func TestAWorkerComputesItsLanesAtOnce(t *testing.T) {
-	gemm.SetThreads(2)
-	defer gemm.SetThreads(1)
+	parallel.SetThreads(2)
+	defer parallel.SetThreads(1)
 	c := newCluster(t, parse(t), 1)
 	pushed := make(chan int, 2)
 	tr, err := trainer.New(trainer.Config{Job: c.job, Run: run, Data: c.data, Client: c.client, Factor: 1, Fields: func(trainer.FieldMeasures) {

@@ -84,7 +84,7 @@ func benchKernels(ctx context.Context, b *bencher) error {
 	for _, threads := range b.Threads {
 		for _, n := range lengths {
 			own := make([]vectors, threads)
-			_ = parallel(threads, func(i int) error { own[i] = newVectors(n, uint64(i)*16); return nil })
+			_ = together(threads, func(i int) error { own[i] = newVectors(n, uint64(i)*16); return nil })
 			for _, k := range kernels {
 				elements := float64(n) * float64(threads)
 				c := benchCase{name: fmt.Sprintf("%s n=%d", k.name, n), threads: threads, each: true, unit: "GB/s", work: k.bytes * elements / 1e9}

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/proto/version"
@@ -133,8 +133,8 @@ func (b *bencher) measure(ctx context.Context, c benchCase, round func(thread, r
 // repeats. Only as many processors are used as the case says.
 func (b *bencher) repeats(ctx context.Context, c benchCase, round func(thread, round int) error) ([]repeat, error) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(c.threads))
-	gemm.SetThreads(c.threads)
-	defer gemm.SetThreads(1)
+	parallel.SetThreads(c.threads)
+	defer parallel.SetThreads(1)
 	goroutines := 1
 	if c.each {
 		goroutines = c.threads
@@ -149,7 +149,7 @@ func (b *bencher) repeats(ctx context.Context, c benchCase, round func(thread, r
 			}
 		}
 		start := readClock()
-		err := parallel(goroutines, func(thread int) error {
+		err := together(goroutines, func(thread int) error {
 			for i := range rounds {
 				if err := round(thread, i); err != nil {
 					return err
@@ -287,8 +287,8 @@ func short(v float64) string {
 	return fmt.Sprintf("%.2f", v)
 }
 
-// parallel runs f(0) to f(n-1) at the same time.
-func parallel(n int, f func(i int) error) error {
+// together runs f(0) to f(n-1) at the same time.
+func together(n int, f func(i int) error) error {
 	if n == 1 {
 		return f(0)
 	}

@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/fsm"
@@ -58,8 +58,8 @@ func benchStep(ctx context.Context, b *bencher) error {
 // trainHere measures the steps of one job.
 func (b *bencher) trainHere(ctx context.Context, j *job.Job, data *benchData, threads int) error {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(threads))
-	gemm.SetThreads(threads)
-	defer gemm.SetThreads(1)
+	parallel.SetThreads(threads)
+	defer parallel.SetThreads(1)
 	ps, states, err := localShards(j, max(1, b.Shards))
 	defer func() {
 		for _, s := range states {

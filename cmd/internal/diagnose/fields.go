@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"context"
 	"math"
-	"runtime"
 	"slices"
-	"sync"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
@@ -156,14 +155,5 @@ func (c *candidate) tells() bool { return c.Adds > max(leastShare, sure*c.Error)
 
 // each calls f for all, as many at a time as there are processors.
 func each[T any](all []T, f func(T)) {
-	slots := make(chan struct{}, runtime.GOMAXPROCS(0))
-	var wg sync.WaitGroup
-	for _, one := range all {
-		slots <- struct{}{}
-		wg.Go(func() {
-			f(one)
-			<-slots
-		})
-	}
-	wg.Wait()
+	parallel.For(len(all), parallel.Cores(len(all)), func(_, i int) { f(all[i]) })
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
@@ -53,7 +54,7 @@ func (x *explaining) explain(ctx context.Context, split *dataset.Split, c *piece
 		return err
 	}
 	c.explanations = make([][]trainer.Explanation, c.N)
-	return trainer.Ordered[struct{}]{Threads: x.scorers.Threads(), Pieces: c.N, Work: func(ctx context.Context, thread, i int, _ *struct{}) error {
+	return parallel.Ordered[struct{}]{Threads: x.scorers.Threads(), Pieces: c.N, Work: func(ctx context.Context, thread, i int, _ *struct{}) error {
 		scorer, err := x.scorers.Of(thread)
 		if err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -87,7 +88,7 @@ const segmentThreads = 8
 
 func (s *scoring) run(ctx context.Context) error {
 	pieces := (s.end - s.first + probe.PieceRows - 1) / probe.PieceRows
-	m := trainer.Ordered[piece]{Threads: int(min(int64(s.own.Threads()), pieces)), Work: s.work}
+	m := parallel.Ordered[piece]{Threads: int(min(int64(s.own.Threads()), pieces)), Work: s.work}
 	if s.explaining != nil { // a single record is then work enough for a thread
 		m.Threads = 1
 	}

@@ -17,8 +17,8 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -83,7 +83,7 @@ const scored = "these data"
 
 // New opens a split of the data d, to be scored with a model or an ensemble.
 func New(ctx context.Context, models *trained.Models, d job.Data, split string, o Options) (*Predictions, error) {
-	gemm.SetThreads(runtime.GOMAXPROCS(0))
+	parallel.SetThreads(runtime.GOMAXPROCS(0))
 	if o.Part.Of > 1 {
 		files, err := dataset.CountTestFiles(ctx, d)
 		if err != nil {

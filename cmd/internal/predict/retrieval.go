@@ -8,14 +8,13 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"runtime"
 	"slices"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // Retrieval runs a two-tower model on the records of files. It goes through the engine of fathom serve, and so has its results.
@@ -47,7 +46,7 @@ const retrievedRows = 256
 // threadsMax bounds the pieces of recommend and embed that are computed at once, and so their memory.
 const threadsMax = 32
 
-func threads() int { return min(runtime.GOMAXPROCS(0), threadsMax) }
+func threads() int { return parallel.Cores(threadsMax) }
 
 // retrieved is some records on their way from the files to the output.
 type retrieved struct {
@@ -96,7 +95,7 @@ func (r *Retrieval) each(ctx context.Context, columns []string, work func(contex
 		r.Unfilled.Items += c.unfilled.Items
 		return take(c)
 	}
-	m := trainer.Ordered[retrieved]{Threads: threads(), Read: read, Stages: []func(int, *retrieved) error{count}}
+	m := parallel.Ordered[retrieved]{Threads: threads(), Read: read, Stages: []func(int, *retrieved) error{count}}
 	m.Work = func(ctx context.Context, _, _ int, c *retrieved) error { return work(ctx, c) }
 	return r.located(m.Run(ctx))
 }

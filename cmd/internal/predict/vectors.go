@@ -14,11 +14,11 @@ import (
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trained/probe"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // Vectors are the embeddings that a model has learned for values of one field.
@@ -190,7 +190,7 @@ func (v *Vectors) each(ctx context.Context, work func(context.Context, *embedded
 	next, stop := iter.Pull2(dataset.Texts(ctx, v.source, []string{v.reads}))
 	defer stop()
 	records, _ := v.data.Split("test") // OpenScoring has opened it
-	return trainer.Ordered[embedded]{Threads: threads(), Read: func(i int, c *embedded) error {
+	return parallel.Ordered[embedded]{Threads: threads(), Read: func(i int, c *embedded) error {
 		left := records.Rows() - int64(i)*embeddedRows
 		if left <= 0 {
 			return io.EOF

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 )
 
@@ -64,7 +65,7 @@ type chooser struct {
 
 // each calls f with the numbers below n, side by side. f may ask the chooser that it gets about the model, but not change that.
 func (c *chooser) each(n int, f func(c *chooser, i int)) {
-	eachOn(n, len(c.ofThread), func(thread, i int) { f(c.ofThread[thread], i) })
+	parallel.For(n, len(c.ofThread), func(thread, i int) { f(c.ofThread[thread], i) })
 }
 
 // choose settles the columns that could be numbers or categories, and adds the crosses and target statistics that a

@@ -1,9 +1,9 @@
 package schema
 
 import (
-	"runtime"
 	"sync"
-	"sync/atomic"
+
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // Columns and candidates are measured side by side. All that decides, warns or adds up floats then takes the results in their
@@ -12,28 +12,12 @@ import (
 // threadsMax bounds the threads, each of which may hold some numbers for every record of the sample.
 const threadsMax = 16
 
-// threads returns how many threads eachOn uses at most.
-func threads() int { return min(runtime.GOMAXPROCS(0), threadsMax) }
+// threads returns how many threads each uses at most.
+func threads() int { return parallel.Cores(threadsMax) }
 
 // each calls f with the numbers below n, side by side.
 func each(n int, f func(i int)) {
-	eachOn(n, threads(), func(_, i int) { f(i) })
-}
-
-// eachOn is each on up to so many threads. Calls with the same thread do not overlap.
-func eachOn(n, threads int, f func(thread, i int)) {
-	var next atomic.Int64
-	work := func(thread int) {
-		for i := int(next.Add(1) - 1); i < n; i = int(next.Add(1) - 1) {
-			f(thread, i)
-		}
-	}
-	var others sync.WaitGroup
-	for thread := 1; thread < min(n, threads); thread++ {
-		others.Go(func() { work(thread) })
-	}
-	work(0)
-	others.Wait()
+	parallel.For(n, threads(), func(_, i int) { f(i) })
 }
 
 // rangeRecords is how many records are worth waking a thread for.

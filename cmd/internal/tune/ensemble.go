@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/report"
@@ -69,7 +69,7 @@ func (t *Tuner) scoreCandidates(ctx context.Context) error {
 func (t *Tuner) score(ctx context.Context, trial int, models *trained.Models) (err error) {
 	s, m, began := t.scoring, models.Members[0], t.spent()
 	if s.data == nil {
-		gemm.SetThreads(runtime.GOMAXPROCS(0))
+		parallel.SetThreads(runtime.GOMAXPROCS(0))
 		if s.data, err = dataset.OpenScoring(ctx, t.dataOf(m.Job), "valid", slog.New(slog.DiscardHandler)); err != nil {
 			return err
 		}

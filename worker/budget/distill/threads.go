@@ -2,10 +2,8 @@ package distill
 
 import (
 	"fmt"
-	"runtime"
 
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/parallel"
 )
 
@@ -15,14 +13,13 @@ import (
 // threadsMax bounds the threads of one pass, and so the copies of a network. Other candidates use the remaining cores.
 const threadsMax = 8
 
-func threads() int { return min(runtime.GOMAXPROCS(0), threadsMax) }
+func threads() int { return parallel.Cores(threadsMax) }
 
 // sideBySide calls f for the numbers below n, on several threads.
 func sideBySide(n int, f func(i int)) {
-	_, _ = parallel.Map(n, threads(), func(i int) (none struct{}, _ error) { // which cannot fail
-		defer gemm.Occupy()()
+	parallel.For(n, threads(), func(_, i int) {
+		defer parallel.Occupy()()
 		f(i)
-		return none, nil
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
@@ -31,7 +30,7 @@ type Model struct {
 
 // Open prepares a model and the job in it.
 func Open(a *artifact.Artifact, j *job.Job) (*Model, error) {
-	gemm.SetThreads(runtime.GOMAXPROCS(0))
+	parallel.SetThreads(runtime.GOMAXPROCS(0))
 	plan, err := j.Embedding()
 	if err != nil {
 		return nil, err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/parallel"
@@ -42,7 +41,7 @@ func Read(ctx context.Context, data *dataset.Set, split string, most int64) (*Re
 	r := &Records{Total: rows.Rows()}
 	pieces := (r.Total + PieceRows - 1) / PieceRows
 	taken := min(pieces, max(1, most/PieceRows))
-	read, err := parallel.Map(int(taken), min(runtime.GOMAXPROCS(0), readersMax), func(i int) (*dataset.Batch, error) {
+	read, err := parallel.Map(int(taken), parallel.Cores(readersMax), func(i int) (*dataset.Batch, error) {
 		lo := int64(i) * pieces / taken * PieceRows
 		b := &dataset.Batch{}
 		if err := rows.Read(ctx, b, lo, min(lo+min(PieceRows, most), r.Total)); err != nil {

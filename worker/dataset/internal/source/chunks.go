@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"runtime"
 
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
@@ -59,7 +58,7 @@ func (t *textFile) scanChunks(ctx context.Context, in io.ReaderAt, lo, hi, size 
 		return sec.extend(&c.Section)
 	}
 	chunks := max(1, int((hi-lo+size-1)/size))
-	err = parallel.InOrder(ctx, chunks, min(runtime.GOMAXPROCS(0), chunksAtOnce), scan, join)
+	err = parallel.InOrder(ctx, chunks, parallel.Cores(chunksAtOnce), scan, join)
 	if err == errUnsure {
 		return &Section{Unsure: true}, nil
 	}

@@ -1,15 +1,15 @@
-package gemm
+package parallel
 
 import "sync"
 
 // partElements is the least work that pays for waking a goroutine.
 const partElements = 1 << 15
 
-// Parts returns among how many goroutines a pass over so many numbers should be divided.
+// Parts returns among how many goroutines to divide a pass over the given number of elements.
 func Parts(elements int) int { return max(1, min(Threads(), elements/partElements)) }
 
-// Divide cuts [0, n) into up to so many parts, calls f for them side by side, and waits. It lets the passes between the
-// products use the same threads as these. f gets its work as an argument, because a closure would be allocated.
+// Divide cuts [0, n) into up to the given number of equal parts, calls f for them side by side, and waits.
+// f gets its work as an argument, because a closure would be allocated.
 func Divide[T any](parts, n int, work T, f func(work T, lo, hi int)) {
 	parts = min(parts, n)
 	if parts <= 1 {
