@@ -26,6 +26,7 @@ import (
 	shards "github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/tracing"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
@@ -288,7 +289,7 @@ func (a *Agent) progress(step uint64, lane int, lossSum float64, samples int) {
 }
 
 // noteFields keeps the newest measures of the fields.
-func (a *Agent) noteFields(m trainer.FieldMeasures) {
+func (a *Agent) noteFields(m network.FieldMeasures) {
 	a.mu.Lock()
 	a.report.Fields = &proto.FieldMeasures{Step: m.Step, Norms: m.Norms, Gradients: m.Gradients}
 	a.mu.Unlock()
@@ -309,7 +310,7 @@ func (a *Agent) fail(err error) {
 	var input *dataset.InputError
 	// No other worker can mend wrong numbers, or what a shard or the coordinator has judged, such as two results for one lane.
 	answer := status.Convert(err)
-	fatal := errors.As(err, new(*trainer.NumericalError)) || len(answer.Details()) > 0 || answer.Code() == codes.InvalidArgument
+	fatal := errors.As(err, new(*network.NumericalError)) || len(answer.Details()) > 0 || answer.Code() == codes.InvalidArgument
 	a.log.Error("task failed", "error", err)
 	a.mu.Lock()
 	a.report.Failure = &proto.Failure{Message: err.Error(), Input: errors.As(err, &input), Local: !fatal}

@@ -136,7 +136,7 @@ func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 			return err
 		}
 	}
-	t, err := trainer.New(trainer.Config{Job: spec, Run: s.order.GetRun(), Data: s.data.Set, Client: s.ps, Base: s.order.GetStart(), Start: s.order.GetStart(), Factor: s.order.GetLearningRateFactor(), Relayed: s.order.GetRelayed(), HeldOut: final, Statistics: &s.data.records, Metrics: s.agent.metrics, Tracer: s.agent.cfg.Tracer, Fields: s.agent.noteFields, StandIn: s.agent.cfg.StandIn, Hold: s.agent.cfg.Hold})
+	t, err := trainer.New(trainer.Config{Job: spec, Run: s.order.GetRun(), Data: s.data.Set, Client: s.ps, Base: s.order.GetStart(), Start: s.order.GetStart(), Factor: s.order.GetLearningRateFactor(), Relayed: s.order.GetRelayed(), HeldOut: final, Cache: &s.data.records, Metrics: s.agent.metrics, Tracer: s.agent.cfg.Tracer, Fields: s.agent.noteFields, StandIn: s.agent.cfg.StandIn, Hold: s.agent.cfg.Hold})
 	if err != nil {
 		return err
 	}

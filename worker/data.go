@@ -25,7 +25,7 @@ type openData struct {
 	// settings are those by which it was opened.
 	settings   job.Data
 	unregister func()
-	records    trainer.RecordCache
+	records    trainer.Cache
 	// shared says that the workers have divided the first pass.
 	shared bool
 	// events is the folder of an event log, or nil.

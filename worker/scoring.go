@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/client"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
@@ -36,7 +37,7 @@ func (s *assignment) evaluate(ctx context.Context, t *trainer.Trainer) error {
 }
 
 // rowsOf returns the rows of some blocks of the ordered split.
-func (s *assignment) rowsOf(numbers []uint64) (blocks []trainer.Range, err error) {
+func (s *assignment) rowsOf(numbers []uint64) (blocks []network.Range, err error) {
 	split, ok := s.data.Split(s.order.GetSplit())
 	if !ok {
 		return nil, fmt.Errorf("the data have no %s split", s.order.GetSplit())
@@ -50,13 +51,13 @@ func (s *assignment) rowsOf(numbers []uint64) (blocks []trainer.Range, err error
 		if lo >= end {
 			return nil, fmt.Errorf("block %d lies outside the rows of the %s split, which end at %d", b, s.order.GetSplit(), end)
 		}
-		blocks = append(blocks, trainer.Range{Lo: lo, Hi: min(lo+job.EvaluationBlockRows, end)})
+		blocks = append(blocks, network.Range{Lo: lo, Hi: min(lo+job.EvaluationBlockRows, end)})
 	}
 	return blocks, nil
 }
 
 // scoreCandidates evaluates the ordered candidates of a supernet on some blocks.
-func (s *assignment) scoreCandidates(ctx context.Context, t *trainer.Trainer, numbers []uint64, blocks []trainer.Range) error {
+func (s *assignment) scoreCandidates(ctx context.Context, t *trainer.Trainer, numbers []uint64, blocks []network.Range) error {
 	var o strategy.ScoreRequest
 	if err := json.Unmarshal(s.order.GetCandidates(), &o); err != nil {
 		return fmt.Errorf("read the ordered candidates: %w", err)

@@ -27,6 +27,7 @@ import (
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/report/jobtest"
 	"github.com/fathom-train/fathom/worker/trained"
@@ -220,7 +221,11 @@ func (m *localModel) about(t *testing.T) artifact.About {
 		}
 	}
 	split, _ := m.data.Split("test")
-	acc, err := m.trainer(t).Evaluate(t.Context(), "test", m.at, 0, split.Rows())
+	var acc *eval.Accumulator
+	err = m.trainer(t).EvaluateBlocks(t.Context(), "test", m.at, []network.Range{{Hi: split.Rows()}}, func(_ int, all *eval.Accumulator) error {
+		acc = all
+		return nil
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -121,7 +121,7 @@ func (m *full) cut(ctx context.Context, t terms) (c *cutModel, bytes int64, err 
 // clippedAt is how many standard deviations the 16 levels of a weight reach.
 const clippedAt = 3
 
-// Pull implements trainer.Weights for rows.
+// Pull implements network.Weights for rows.
 func (c *cutModel) Pull(ctx context.Context, version uint64, wanted []client.Rows, _ [][]float32) error {
 	if err := c.Artifact.Pull(ctx, version, wanted, nil); err != nil {
 		return err

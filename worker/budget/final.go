@@ -106,7 +106,7 @@ type rounded struct {
 	dense  [][]float32
 }
 
-// Pull implements trainer.Weights. Compact counts have no folds, so a value that is kept reads its exact counts.
+// Pull implements network.Weights. Compact counts have no folds, so a value that is kept reads its exact counts.
 // Those are the same in every shape, and only the uncut model may lack a compact table of embeddings.
 func (r rounded) Pull(ctx context.Context, version uint64, wanted []client.Rows, _ [][]float32) error {
 	for _, w := range wanted {

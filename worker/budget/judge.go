@@ -10,8 +10,8 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/budget/distill"
 	"github.com/fathom-train/fathom/worker/internal/recommend/blend"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trained/probe"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // judgedRecords is on how many records two models are compared at most.
@@ -91,7 +91,7 @@ func copyOf(s *probe.Score) *probe.Score {
 }
 
 // score measures a model on some records, or by its lists.
-func (j *judge) score(ctx context.Context, of *job.Job, rows trainer.Weights, dense [][]float32, on scored) (*probe.Score, error) {
+func (j *judge) score(ctx context.Context, of *job.Job, rows network.Weights, dense [][]float32, on scored) (*probe.Score, error) {
 	if j.lists == nil || j.lists.Len() == 0 {
 		return probe.ScoreOf(ctx, of, rows, dense, on.Pieces)
 	}
@@ -121,7 +121,7 @@ func mainMetric(s *probe.Score) string {
 
 // judge fills in the shortfall of a point, and returns its score on the validation records. Every task counts, with its main metric
 // and the monitored one.
-func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows trainer.Weights, dense [][]float32) (*probe.Score, error) {
+func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows network.Weights, dense [][]float32) (*probe.Score, error) {
 	s, err := j.score(ctx, of, rows, dense, j.valid)
 	if err != nil {
 		return nil, err

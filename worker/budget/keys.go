@@ -51,7 +51,7 @@ func distinct(keys []shard.Key) []shard.Key {
 // recorder stands in for the rows of a model, and notes the keys that are read, by table.
 type recorder [][]shard.Key
 
-// Pull implements trainer.Weights for rows.
+// Pull implements network.Weights for rows.
 func (r recorder) Pull(ctx context.Context, _ uint64, wanted []client.Rows, _ [][]float32) error {
 	for _, w := range wanted {
 		r[w.Table] = append(r[w.Table], w.Keys...)

@@ -24,9 +24,9 @@ import (
 	pstable "github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/budget/distill"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trained"
 	"github.com/fathom-train/fathom/worker/trained/probe"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // full is a model before it loses rows and bits: as it was trained, or in a smaller shape.
@@ -37,7 +37,7 @@ type full struct {
 	// trained is the model that it was cut from, or else itself.
 	trained *full
 	// weights answers for the artifact's keys, and frequencies has the occurrences per step of their values.
-	weights, frequencies trainer.Weights
+	weights, frequencies network.Weights
 	// counted is the artifact with the frequencies, and nil if there is none.
 	counted *artifact.Artifact
 	// summaries has one for each table of the artifact.
@@ -170,7 +170,7 @@ type projected struct {
 	net  *distill.Net
 }
 
-// Pull implements trainer.Weights for rows.
+// Pull implements network.Weights for rows.
 func (p projected) Pull(ctx context.Context, version uint64, wanted []client.Rows, _ [][]float32) error {
 	for _, w := range wanted {
 		source := p.from.table(p.net.Sources[w.Table]).Schema
@@ -263,11 +263,11 @@ func (m *full) scanKeys(ctx context.Context, table int, all []shard.Key, f func(
 
 // replaced are weights in which some tables are compact. The others are nil.
 type replaced struct {
-	trainer.Weights
+	network.Weights
 	tables []*artifact.CompactTable
 }
 
-// Pull implements trainer.Weights for rows.
+// Pull implements network.Weights for rows.
 func (r replaced) Pull(ctx context.Context, version uint64, wanted []client.Rows, _ [][]float32) error {
 	for i, w := range wanted {
 		if t := r.tables[w.Table]; t != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/matrix"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // sensitivity says what errors in the rows of a table cost. An error e in a row with the weight w raises the mean log
@@ -148,7 +148,7 @@ func (m *full) curvature(logits []float32, b *dataset.Batch, piece uint64) {
 	case head.Retrieval != nil: // the gradient stands in for it (the empirical Fisher information)
 		unweighted := *b
 		unweighted.Samples = nil
-		new(trainer.InBatch).Loss(&m.Job.Spec.Data, logits, slices.Clone(logits), &unweighted, 1)
+		new(network.InBatch).Loss(&m.Job.Spec.Data, logits, slices.Clone(logits), &unweighted, 1)
 	case !head.Plain:
 		head.Curvature(logits, head.Predict(nil, logits), piece)
 	default:

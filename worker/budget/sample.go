@@ -252,7 +252,7 @@ func (s sample) row(table uint16, k shard.Key) ([]float32, error) {
 	return nil, nil
 }
 
-// Pull implements trainer.Weights.
+// Pull implements network.Weights.
 func (s sample) Pull(ctx context.Context, version uint64, wanted []client.Rows, dense [][]float32) error {
 	for _, w := range wanted {
 		for i, k := range w.Keys {
@@ -272,7 +272,7 @@ func (s sample) Pull(ctx context.Context, version uint64, wanted []client.Rows, 
 
 type sampledFrequencies sample
 
-// Pull implements trainer.Weights for rows of one number.
+// Pull implements network.Weights for rows of one number.
 func (s sampledFrequencies) Pull(ctx context.Context, _ uint64, wanted []client.Rows, _ [][]float32) error {
 	for _, w := range wanted {
 		clear(w.Values)

@@ -13,8 +13,8 @@ import (
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/report"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // ColumnsMax is by how many columns an Evaluation can divide, and idsMax for how many fields it tells new ids from known ones.
@@ -56,7 +56,7 @@ type Scored struct {
 	*dataset.Batch
 	Predictions []float32
 	// Lookup has the batch's values and says which have rows. Add fills it in.
-	Lookup *trainer.Lookup
+	Lookup *network.Lookup
 	// Other has the predictions of the other model, in the same layout.
 	Other []float64
 	// Texts has, for each record, its values in the columns of Details.By.

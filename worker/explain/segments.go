@@ -14,10 +14,10 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/internal/numbering"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
 	"github.com/fathom-train/fathom/worker/trained/probe"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 const (
@@ -39,7 +39,7 @@ type Segments struct {
 	Data  job.Data
 	Split string
 	// Unknown must see each batch before Add does.
-	Unknown   *trainer.Unknown
+	Unknown   *network.Unknown
 	fields    []tallies
 	inventory dataset.Inventory
 	// anonymous leaves the values of fields that may be ids unnamed, because a report reaches people who may not read the data.
@@ -99,7 +99,7 @@ func meansOf(all []eval.Means, b Scored) []eval.Means {
 }
 
 // add takes in the means of some records, which have the given values.
-func (s *tallies) add(records []eval.Means, values *trainer.Values) {
+func (s *tallies) add(records []eval.Means, values *network.Values) {
 	s.ofValue = slices.Grow(s.ofValue[:0], len(values.Keys))[:len(values.Keys)]
 	clear(s.ofValue)
 	for r, at := range values.Only {
@@ -268,7 +268,7 @@ func addSegments(ctx context.Context, r *report.Result, a *artifact.Artifact, j 
 		return err
 	}
 	g := Segments{Data: j.Spec.Data, Split: split, inventory: data.Inventory, anonymous: true}
-	if g.Unknown, err = trainer.NewUnknown(j, split, a.Has); err != nil {
+	if g.Unknown, err = network.NewUnknown(j, split, a.Has); err != nil {
 		return err
 	}
 	rows := drawRows(sample, max(segmentedMin, int(data.work/segmentedShare)))
@@ -280,7 +280,7 @@ func addSegments(ctx context.Context, r *report.Result, a *artifact.Artifact, j 
 }
 
 // addRows scores some records of a sample side by side, and takes them in.
-func (g *Segments) addRows(ctx context.Context, scorer *trainer.Scorer, sample *dataset.Sample, rows []int) error {
+func (g *Segments) addRows(ctx context.Context, scorer *network.Scorer, sample *dataset.Sample, rows []int) error {
 	pieces, add := slices.Collect(slices.Chunk(rows, probe.PieceRows)), g.Parts(1)[0]
 	scorers := scorer.Team()
 	return parallel.InOrder(ctx, len(pieces), scorers.Threads(), func(ctx context.Context, thread, i int, p *Scored) error {
@@ -288,7 +288,7 @@ func (g *Segments) addRows(ctx context.Context, scorer *trainer.Scorer, sample *
 		if err != nil {
 			return err
 		}
-		p.Batch, p.Lookup = sample.Batch(pieces[i]), new(trainer.Lookup)
+		p.Batch, p.Lookup = sample.Batch(pieces[i]), new(network.Lookup)
 		scores, err := own.Score(ctx, &dataset.Records{Batch: *p.Batch})
 		p.Predictions = append(p.Predictions[:0], scores...)
 		return cmp.Or(err, g.Unknown.Look(p.Batch, p.Lookup))

@@ -7,17 +7,17 @@ import (
 	"fmt"
 
 	"github.com/fathom-train/fathom/compute/eval"
-	network "github.com/fathom-train/fathom/compute/model"
+	models "github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
 	"github.com/fathom-train/fathom/worker/trained/probe"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // model is an exported model, which scores records as a server would.
@@ -92,7 +92,7 @@ func (m *model) knows(field int, keys []shard.Key) ([]bool, error) {
 	if m == nil {
 		return make([]bool, len(keys)), nil
 	}
-	return trainer.Known(m.Plan, m.Artifact.Has, field, keys)
+	return network.Known(m.Plan, m.Artifact.Has, field, keys)
 }
 
 // heldOutSplit returns the split on which models are compared, or "" if the data hold out no records.
@@ -221,12 +221,12 @@ func (c checks) models(was, now *scored, split string, h history) {
 		}
 		reference := max(a.LogLoss, leastLossShare*b.Result.BaseLoss)
 		switch t.Type {
-		case network.Regression:
+		case models.Regression:
 			x, _ := was.concordance(k, 0)
 			y, _ := now.concordance(k, 0)
 			own(eval.RMSE, "a concordance", x, y)
 			loss, reference, rise = "loss", a.LogLoss, rise*now.missingTail(k, h.numbers(t.Name))
-		case network.Multiclass:
+		case models.Multiclass:
 			own(eval.Accuracy, "an accuracy", was.accuracy(k), now.accuracy(k))
 			fallthrough // a dominant class blinds the accuracy
 		default:

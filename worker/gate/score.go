@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	network "github.com/fathom-train/fathom/compute/model"
+	models "github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained/probe"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // outputFor returns the number of the task of some data that predicts the same as t, or -1.
@@ -56,12 +56,12 @@ func sharedTasks(today, was job.Data) (shared []job.Task) {
 // scored has a model's predictions for a sample, and their metrics.
 type scored struct {
 	*probe.Score
-	head                         *network.Head
+	head                         *models.Head
 	predictions, labels, weights []float32
 }
 
 // newScored has an AUC of NaN if all records have one label, so that no comparison with it holds.
-func newScored(head *network.Head, predictions, labels, weights []float32) *scored {
+func newScored(head *models.Head, predictions, labels, weights []float32) *scored {
 	s := &scored{probe.NewScore(head, predictions, labels, weights...), head, predictions, labels, weights}
 	if s.OneLabel() {
 		s.AUC = math.NaN()
@@ -71,7 +71,7 @@ func newScored(head *network.Head, predictions, labels, weights []float32) *scor
 
 // score scores a sample that has a model's fields and the job's labels, for the tasks and classes in e.shared.
 func (e *examination) score(ctx context.Context, m *model, sample *probe.Records) (*scored, error) {
-	scorer, err := trainer.NewScorer(m.Job, m.Artifact, m.Dense, network.Weights{})
+	scorer, err := network.NewScorer(m.Job, m.Artifact, m.Dense, models.Weights{})
 	if err != nil {
 		return nil, fault.Input(err)
 	}
@@ -88,7 +88,7 @@ func (e *examination) score(ctx context.Context, m *model, sample *probe.Records
 		return newScored(head, predictions, labels, weights), nil
 	}
 	if !head.Plain {
-		if head, err = network.NewHead(e.shared); err != nil {
+		if head, err = models.NewHead(e.shared); err != nil {
 			return nil, err
 		}
 	}
@@ -284,9 +284,9 @@ func (s *scored) rankings() (metrics, errors byTask) {
 		for class := range t.Size {
 			key := metricAUC
 			switch t.Type {
-			case network.Regression:
+			case models.Regression:
 				key = metricConcordance
-			case network.Multiclass:
+			case models.Multiclass:
 				key = metricClassAUC + t.Classes[class]
 			}
 			if p, noise := s.concordance(k, class); noise <= noiseMax {

@@ -40,7 +40,7 @@ func ArtifactOf(dir string, m *artifact.Manifest) *Artifact {
 func (r *Artifact) Sizes() string { return show.Bytes(cmp.Or(r.Bytes, r.FileBytes)) }
 
 // decodedBytes estimates what a server with one core decodes of a compact model: the network, an index, and a cache of all rows up to
-// its limit (see trainer.Scorer.CacheRows).
+// its limit (see network.Scorer.CacheRows).
 func decodedBytes(m *artifact.Manifest) (n int64) {
 	const keyBytes, cacheBytes = 48, 4 << 20
 	const indexBytes, indexedMax = 16, 16 << 20

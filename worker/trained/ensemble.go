@@ -11,7 +11,7 @@ import (
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/shard"
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // Member is a single model with the job in it.
@@ -45,9 +45,9 @@ func (m Member) AllDense() [][]float32 {
 	return all
 }
 
-// Scorer returns a scorer of the member, with the arguments of trainer.NewScorer.
-func (m Member) Scorer(rows trainer.Weights, packed model.Weights) (*trainer.Scorer, error) {
-	s, err := trainer.NewScorer(m.Job, rows, m.AllDense(), packed)
+// Scorer returns a scorer of the member, with the arguments of network.NewScorer.
+func (m Member) Scorer(rows network.Weights, packed model.Weights) (*network.Scorer, error) {
+	s, err := network.NewScorer(m.Job, rows, m.AllDense(), packed)
 	if err == nil && m.Manifest.Compact() {
 		s.CacheRows(func(table int, dst []float32, keys []shard.Key) { m.Compact(table).Gather(dst, keys) })
 	}
@@ -55,7 +55,7 @@ func (m Member) Scorer(rows trainer.Weights, packed model.Weights) (*trainer.Sco
 }
 
 // Scorer returns a scorer for large batches, which reads the tables from their mapped files.
-func (m *Models) Scorer() (all *trainer.Scorer, err error) {
+func (m *Models) Scorer() (all *network.Scorer, err error) {
 	for _, member := range m.Members {
 		s, err := member.Scorer(member.Artifact, model.Weights{})
 		if err != nil {

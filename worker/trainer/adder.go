@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
@@ -27,7 +28,7 @@ type adder struct {
 	threads int
 
 	// sums is memory for added.rows. Few slots need it at a time, and it is larger than their own rows.
-	sums *spares[[]client.RowGradients]
+	sums *parallel.Pool[[]client.RowGradients]
 
 	mu sync.Mutex
 	// waiting are the slots whose neighbours are still to come.
@@ -41,7 +42,7 @@ type place struct {
 }
 
 // newAdder takes the lanes that are computed in every step, in their order.
-func newAdder(lanes []int, may bool, sums *spares[[]client.RowGradients]) *adder {
+func newAdder(lanes []int, may bool, sums *parallel.Pool[[]client.RowGradients]) *adder {
 	a := &adder{branch: make(map[int]int, len(lanes)), sums: sums, waiting: map[place]*slot{}}
 	for _, l := range lanes {
 		a.branch[l] = 1
@@ -64,12 +65,12 @@ func newAdder(lanes []int, may bool, sums *spares[[]client.RowGradients]) *adder
 // add takes a lane and returns the slot with the sum of its branch, nil while some of it is missing. Lanes may come in
 // any order and from several goroutines: of two neighbours, the later one adds. Slots that are not needed any more go to free.
 func (a *adder) add(s *slot, free func(*slot)) *slot {
-	for 1+len(s.added.lanes) < a.branch[s.lane] {
+	for 1+len(s.added.lanes) < a.branch[s.Lane] {
 		other := a.meet(s)
 		if other == nil {
 			return nil
 		}
-		if other.lane < s.lane {
+		if other.Lane < s.Lane {
 			s, other = other, s
 		}
 		a.addSlots(s, other)
@@ -81,13 +82,13 @@ func (a *adder) add(s *slot, free func(*slot)) *slot {
 // meet returns the neighbour of a slot if it waits, and else leaves the slot to wait for it.
 func (a *adder) meet(s *slot) *slot {
 	lanes := 1 + len(s.added.lanes)
-	beside := place{s.step, s.lane ^ lanes, lanes}
+	beside := place{s.Step, s.Lane ^ lanes, lanes}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	other := a.waiting[beside]
 	delete(a.waiting, beside)
 	if other == nil {
-		a.waiting[place{s.step, s.lane, lanes}] = s
+		a.waiting[place{s.Step, s.Lane, lanes}] = s
 	}
 	return other
 }
@@ -107,16 +108,24 @@ type addedLane struct {
 
 // eachLane calls f for the slot's lane and those added to it.
 func (s *slot) eachLane(f func(lane int, lossSum float64, samples int)) {
-	f(s.lane, s.lossSum, s.data.N)
+	f(s.Lane, s.LossSum, s.Data.N)
 	for _, l := range s.added.lanes {
 		f(l.lane, l.lossSum, l.samples)
 	}
 }
 
+// gradients returns the gradients of the rows of the slot's lane, and of the lanes that were added to it.
+func (s *slot) gradients() []client.RowGradients {
+	if len(s.added.lanes) > 0 {
+		return s.added.rows
+	}
+	return s.Gradients()
+}
+
 // release takes back the memory of a slot's sum.
 func (a *adder) release(s *slot) {
 	if s.added.rows != nil {
-		a.sums.give(s.added.rows)
+		a.sums.Give(s.added.rows)
 		s.added.rows = nil
 	}
 }
@@ -130,7 +139,7 @@ var placePool = sync.Pool{New: func() any { return new([]int32) }}
 // addSlots adds to s what another slot has.
 func (a *adder) addSlots(s, o *slot) {
 	mine, others := s.gradients(), o.gradients()
-	sum := a.sums.take(func() []client.RowGradients { return nil })
+	sum := a.sums.Take(func() []client.RowGradients { return nil })
 	sum = slices.Grow(sum[:0], len(mine))[:len(mine)]
 	tasks := []func(){func() {
 		for i, d := range s.sent {
@@ -147,7 +156,7 @@ func (a *adder) addSlots(s, o *slot) {
 			addRows(&sum[i], mine[i], others[i], *places)
 		})
 	}
-	sideBySide(min(a.threads, floats/adderFloats), tasks)
+	parallel.For(len(tasks), min(a.threads, floats/adderFloats), func(_, i int) { tasks[i]() })
 	a.release(s)
 	s.added.rows = sum
 	o.eachLane(func(lane int, lossSum float64, samples int) {
@@ -194,4 +203,12 @@ func merge(ofA, ofB []int32, a, b []shard.Key) (n int) {
 		}
 	}
 	return n
+}
+
+// grow returns s with length n, reallocated only when its capacity is too small.
+func grow[T any](s []T, n int) []T {
+	if cap(s) < n {
+		return make([]T, n, n+n/4)
+	}
+	return s[:n]
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/ps/client"
 )
 
@@ -26,15 +27,15 @@ func TestAdderPushesWholeBranches(t *testing.T) {
 		{[]int{0, 1, 3, 4, 5, 6, 7, 9}, "0+1 3+0 4+3 9+0"},
 		{[]int{3, 0, 1}, "0+0 1+0 3+0"}, // not ascending
 	} {
-		a := newAdder(c.lanes, true, new(spares[[]client.RowGradients]))
+		a := newAdder(c.lanes, true, new(parallel.Pool[[]client.RowGradients]))
 		backward := slices.Clone(c.lanes)
 		slices.Reverse(backward)
 		for _, order := range [][]int{c.lanes, backward} {
 			got, freed := map[uint64][]string{}, 0
 			for _, l := range order {
 				for step := range uint64(2) {
-					if s := a.add(&slot{step: step, lane: l}, func(*slot) { freed++ }); s != nil {
-						got[s.step] = append(got[s.step], fmt.Sprintf("%d+%d", s.lane, len(s.added.lanes)))
+					if s := a.add(&slot{Step: step, Lane: l}, func(*slot) { freed++ }); s != nil {
+						got[s.Step] = append(got[s.Step], fmt.Sprintf("%d+%d", s.Lane, len(s.added.lanes)))
 					}
 				}
 			}

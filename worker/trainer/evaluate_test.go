@@ -8,7 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/parallel"
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 func TestBlocksSideBySideHaveTheBitsOfSingleOnes(t *testing.T) {
@@ -16,9 +16,9 @@ func TestBlocksSideBySideHaveTheBitsOfSingleOnes(t *testing.T) {
 	c := newCluster(t, parse(t, "spec.train.epochs=1"), 2)
 	c.trainAll(t, [][]int{{0, 1}, {2, 3}}, c.steps())
 	split, _ := c.data.Split("test")
-	blocks := []trainer.Range{{Lo: 0, Hi: 0}}
+	blocks := []network.Range{{Lo: 0, Hi: 0}}
 	for lo := int64(0); lo < split.Rows(); lo += 37 {
-		blocks = append(blocks, trainer.Range{Lo: lo, Hi: min(lo+37, split.Rows())})
+		blocks = append(blocks, network.Range{Lo: lo, Hi: min(lo+37, split.Rows())})
 	}
 	parallel.SetThreads(1)
 	var want [][]byte

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // extreme trains a model on a file of 64 records whose numeric field has an
@@ -49,7 +49,7 @@ spec:
 	before := c.hash()
 	err = c.trainer(t).Train(context.Background(), []int{0, 1}, c.steps(), nil)
 	// The steps before may be trained, the one at fault may not.
-	if numerical, ok := errors.AsType[*trainer.NumericalError](err); ok {
+	if numerical, ok := errors.AsType[*network.NumericalError](err); ok {
 		for i, s := range c.states {
 			if v, _ := s.Version(); v >= numerical.Step {
 				t.Errorf("shard %d has applied step %d, which was refused", i, v)
@@ -70,7 +70,7 @@ func TestAbsurdValueIsNamedWithFieldFileAndLine(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := extreme(t, c.model, c.value)
-			if _, ok := errors.AsType[*trainer.NumericalError](err); !ok {
+			if _, ok := errors.AsType[*network.NumericalError](err); !ok {
 				t.Fatalf("training ended with %v", err)
 			}
 			for _, want := range []string{"step ", " lane ", c.want, `field "price"`, "train.csv:40"} {

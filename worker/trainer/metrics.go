@@ -46,7 +46,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 // done records a stage of a lane that began at start.
 func (t *Trainer) done(s *slot, stage string, start time.Time) {
 	t.cfg.Metrics.observe(stage, start)
-	t.cfg.Tracer.Part(t.cfg.Run, s.step, stage, "lane", s.lane, start)
+	t.cfg.Tracer.Part(t.cfg.Run, s.Step, stage, "lane", s.Lane, start)
 }
 
 func (m *Metrics) observe(stage string, start time.Time) {

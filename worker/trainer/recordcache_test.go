@@ -16,13 +16,13 @@ const shopIDs = "spec.data.fields=[{name: shop}, {name: noise}, {name: id}]"
 const shopHistories = `spec.data.fields=[{name: shop}, {name: noise}, {name: tags, separator: "|", sequence: seen, share: shop}]`
 
 // epochsWith returns the validations and the hash of a training. It makes a Trainer for every epoch, as a worker does.
-func epochsWith(t *testing.T, cache *trainer.RecordCache, sets []string) (outcome string, c *cluster) {
+func epochsWith(t *testing.T, cache *trainer.Cache, sets []string) (outcome string, c *cluster) {
 	const epochs = 5
 	c = newCluster(t, parse(t, slices.Concat(sets, []string{"spec.train.epochs=5", "spec.data.valid=[test.csv]"})...), 2)
 	valid, _ := c.data.Split("valid")
 	for epoch := range uint64(epochs) {
 		last := (epoch + 1) * c.steps() / epochs
-		tr, err := trainer.New(trainer.Config{Job: c.job, Run: run, Data: c.data, Client: c.client, Factor: 1, Statistics: cache})
+		tr, err := trainer.New(trainer.Config{Job: c.job, Run: run, Data: c.data, Client: c.client, Factor: 1, Cache: cache})
 		if err == nil {
 			err = tr.Train(t.Context(), []int{0, 1, 2, 3}, last, nil)
 		}
@@ -56,7 +56,7 @@ func TestCachedRecordsGiveTheSameModel(t *testing.T) {
 		{shopIDs, "spec.embedding.min_count=4", "spec.embedding.tables=shared"},
 		{shopIDs, "spec.embedding.min_count=4", "spec.embedding.expire_steps=9"},
 	} {
-		cache := new(trainer.RecordCache)
+		cache := new(trainer.Cache)
 		got, c := epochsWith(t, cache, slices.Concat(sets, more))
 		want, _ := epochsWith(t, nil, slices.Concat(sets, more))
 		if got != want {
@@ -82,7 +82,7 @@ func TestTheModelDoesNotDependOnWhatFitsIntoTheCache(t *testing.T) {
 	want, _ := epochsWith(t, nil, sets)
 	kept := map[int64]bool{}
 	for bytes := 1 << 20; bytes < 5<<20; bytes += bytes / 3 {
-		cache := new(trainer.RecordCache)
+		cache := new(trainer.Cache)
 		got, _ := epochsWith(t, cache, append(sets, fmt.Sprint("spec.data.cache_bytes=", bytes)))
 		if got != want {
 			t.Errorf("a cache of %d bytes gives %s, want %s", bytes, got, want)
@@ -105,7 +105,7 @@ func TestHistoriesAreTheSameWithoutAnIndex(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if !indexed && !tr.DropIndex() {
+			if !indexed && !tr.DropIndex(t) {
 				t.Fatalf("%s has no index", model)
 			}
 			if err := tr.Train(t.Context(), []int{0}, c.steps(), nil); err != nil {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/compute/parallel"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
@@ -60,7 +61,7 @@ func TestAWorkerComputesItsLanesAtOnce(t *testing.T) {
 	defer parallel.SetThreads(1)
 	c := newCluster(t, parse(t), 1)
 	pushed := make(chan int, 2)
-	tr, err := trainer.New(trainer.Config{Job: c.job, Run: run, Data: c.data, Client: c.client, Factor: 1, Fields: func(trainer.FieldMeasures) {
+	tr, err := trainer.New(trainer.Config{Job: c.job, Run: run, Data: c.data, Client: c.client, Factor: 1, Fields: func(network.FieldMeasures) {
 		select {
 		case <-pushed:
 		case <-time.After(time.Minute):

@@ -16,7 +16,7 @@ func (t *Trainer) relays() *client.Relays {
 	if !t.cfg.Relayed {
 		return nil
 	}
-	words := slices.Clone(t.sizes)
+	words := t.net.Sizes()
 	for _, id := range t.packed {
 		words[id] = kernel.BF16Words(words[id])
 	}
@@ -51,8 +51,8 @@ func (p *pipeline) pullTraining(ctx context.Context, set *denseSet, rows []clien
 
 // packGradients makes a slot's dense gradients ready to be added and pushed.
 func (t *Trainer) packGradients(s *slot) {
-	s.sent, s.packed = append(s.sent[:0], s.ddense...), t.packed
+	s.sent, s.packed = append(s.sent[:0], s.DDense...), t.packed
 	for _, id := range t.packed {
-		s.sent[id] = kernel.PackBF16(s.ddense[id], s.ddense[id])
+		s.sent[id] = kernel.PackBF16(s.DDense[id], s.DDense[id])
 	}
 }

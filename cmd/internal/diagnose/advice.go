@@ -13,8 +13,8 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trained/probe"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 const (
@@ -125,7 +125,7 @@ func (m *Model) blindSpot(records *probe.Records, field int, of job.Field) (stri
 	for i, r := range reads {
 		keys[i] = r.Key
 	}
-	known, err := trainer.Known(m.Plan, m.Artifact.Has, field, keys)
+	known, err := network.Known(m.Plan, m.Artifact.Has, field, keys)
 	if err != nil {
 		return "", err
 	}

@@ -11,15 +11,15 @@ import (
 // unitsMax is the width up to which hidden units are paired: it takes its third power of steps.
 const unitsMax = 2048
 
-// network names the tensors of an MLP by their place.
-type network struct {
+// mlp names the tensors of an MLP by their place.
+type mlp struct {
 	dense  [][]float32
 	shapes map[string][]int
 	at     map[string]int
 }
 
-func newNetwork(tensors []artifact.Tensor, dense [][]float32) *network {
-	n := &network{dense: dense, shapes: map[string][]int{}, at: map[string]int{}}
+func newMLP(tensors []artifact.Tensor, dense [][]float32) *mlp {
+	n := &mlp{dense: dense, shapes: map[string][]int{}, at: map[string]int{}}
 	for i, t := range tensors {
 		n.shapes[t.Name], n.at[t.Name] = t.Shape, i
 	}
@@ -27,7 +27,7 @@ func newNetwork(tensors []artifact.Tensor, dense [][]float32) *network {
 }
 
 // hidden lists the hidden layers whose units may change places.
-func (n *network) hidden() (layers []string) {
+func (n *mlp) hidden() (layers []string) {
 	for i := 0; ; i++ {
 		layer := fmt.Sprintf("mlp.%d", i)
 		shape := n.shapes[layer+".weight"]
@@ -41,7 +41,7 @@ func (n *network) hidden() (layers []string) {
 }
 
 // own are the tensors with an element, or a row, for every unit of a layer.
-func (n *network) own(layer string) (all [][]float32) {
+func (n *mlp) own(layer string) (all [][]float32) {
 	for _, name := range []string{".weight", ".bias", ".bn.weight", ".bn.bias", ".bn.running_mean", ".bn.running_var"} {
 		if i, ok := n.at[layer+name]; ok {
 			all = append(all, n.dense[i])
@@ -51,7 +51,7 @@ func (n *network) own(layer string) (all [][]float32) {
 }
 
 // permute puts the unit at places[i] of a layer into place i, which changes nothing of what the network says.
-func (n *network) permute(layer string, places []int) {
+func (n *mlp) permute(layer string, places []int) {
 	for _, t := range n.own(layer) {
 		reorder(t, places, len(t)/len(places))
 	}
@@ -64,7 +64,7 @@ func (n *network) permute(layer string, places []int) {
 
 // match gives the hidden units of b the places of those of a that they are most like, by the weights to and from them:
 // the order of units means nothing (Git Re-Basin, Ainsworth et al., 2023). The tensors of b are changed.
-func match(a, b *network) {
+func match(a, b *mlp) {
 	layers := a.hidden()
 	const sweeps = 20
 	for range sweeps {

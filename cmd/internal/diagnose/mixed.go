@@ -24,7 +24,7 @@ type mixed struct {
 	dense [][]float32
 }
 
-// Pull implements trainer.Weights. The keys ascend. A row that only one of the two has is that one's.
+// Pull implements network.Weights. The keys ascend. A row that only one of the two has is that one's.
 func (m *mixed) Pull(ctx context.Context, version uint64, wanted []client.Rows, dense [][]float32) error {
 	for _, w := range wanted {
 		if err := m.mix(ctx, version, w); err != nil {

@@ -118,7 +118,7 @@ func TestTwoNamesOfOneModel(t *testing.T) {
 	for _, d := range a.Dense {
 		other.dense = append(other.dense, slices.Clone(d))
 	}
-	of := newNetwork(a.Artifact.Manifest.Tensors, other.dense)
+	of := newMLP(a.Artifact.Manifest.Tensors, other.dense)
 	turnFirst(of.dense[of.at["mlp.0.weight"]], other.turn)
 	for _, layer := range of.hidden() {
 		of.permute(layer, r.Perm(of.shapes[layer+".weight"][0]))

@@ -163,7 +163,7 @@ func (m *Model) matched(ctx context.Context, b *Model, records *probe.Records) (
 	for _, t := range b.Dense {
 		x.dense = append(x.dense, slices.Clone(t))
 	}
-	of := newNetwork(m.Artifact.Manifest.Tensors, x.dense)
+	of := newMLP(m.Artifact.Manifest.Tensors, x.dense)
 	if m.turns() {
 		var err error
 		if x.turn, err = m.rotation(ctx, b, records); err != nil {
@@ -171,7 +171,7 @@ func (m *Model) matched(ctx context.Context, b *Model, records *probe.Records) (
 		}
 		turnFirst(x.dense[of.at["mlp.0.weight"]], x.turn)
 	}
-	match(newNetwork(m.Artifact.Manifest.Tensors, m.Dense), of)
+	match(newMLP(m.Artifact.Manifest.Tensors, m.Dense), of)
 	return x, nil
 }
 

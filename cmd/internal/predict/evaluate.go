@@ -14,9 +14,9 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/explain"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // Question is what fathom evaluate asks about a model.
@@ -191,7 +191,7 @@ func (a *asking) readTexts(ctx context.Context, c *piece) error {
 }
 
 // scoreOther adds the other model's predictions to a piece. Equal labels show that it has read the same records.
-func (a *asking) scoreOther(ctx context.Context, scorer *trainer.Scorer, c *piece) error {
+func (a *asking) scoreOther(ctx context.Context, scorer *network.Scorer, c *piece) error {
 	records, _ := a.Other.data.Split(a.Other.split)
 	if err := scorer.ScoreRows(ctx, records, c.rows, &c.theirs); err != nil {
 		return err

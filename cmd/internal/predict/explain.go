@@ -6,16 +6,16 @@ import (
 
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // explaining explains records side by side.
 type explaining struct {
 	// Explainer names the columns. Each thread gets another, and a scorer.
-	*trainer.Explainer
-	another    func() *trainer.Explainer
-	explainers []*trainer.Explainer
-	scorers    trainer.Team
+	*network.Explainer
+	another    func() *network.Explainer
+	explainers []*network.Explainer
+	scorers    network.Team
 }
 
 // prepareExplanations reads the background.
@@ -31,8 +31,8 @@ func (p *Predictions) prepareExplanations(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	x := &explaining{another: func() *trainer.Explainer { return trainer.NewExplainer(p.head, background) }, scorers: p.scorer.Team()}
-	x.Explainer, x.explainers = x.another(), make([]*trainer.Explainer, x.scorers.Threads())
+	x := &explaining{another: func() *network.Explainer { return network.NewExplainer(p.head, background) }, scorers: p.scorer.Team()}
+	x.Explainer, x.explainers = x.another(), make([]*network.Explainer, x.scorers.Threads())
 	p.explaining = x
 	return nil
 }
@@ -43,7 +43,7 @@ func (p *Predictions) readBackground(ctx context.Context) (*dataset.Raw, error) 
 		return nil, err
 	}
 	records, _ := data.Split("test")
-	background, err := records.Raw(ctx, 0, records.Rows(), trainer.BackgroundMax)
+	background, err := records.Raw(ctx, 0, records.Rows(), network.BackgroundMax)
 	return background, errors.Join(err, data.Close())
 }
 
@@ -53,7 +53,7 @@ func (x *explaining) explain(ctx context.Context, split *dataset.Split, c *piece
 	if err != nil {
 		return err
 	}
-	c.explanations = make([][]trainer.Explanation, c.N)
+	c.explanations = make([][]network.Explanation, c.N)
 	return parallel.Ordered[struct{}]{Threads: x.scorers.Threads(), Pieces: c.N, Work: func(ctx context.Context, thread, i int, _ *struct{}) error {
 		scorer, err := x.scorers.Of(thread)
 		if err != nil {

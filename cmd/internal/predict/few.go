@@ -8,16 +8,16 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trained"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // Few scores a few records of plain values without a file in between. It declines whatever needs more than a score and a notice
 // about unknown values, so that Predictions alone words all errors and all other notices.
 type Few struct {
 	values  *dataset.Values // nil if the model is declined
-	scorer  *trainer.Scorer
-	met     *trainer.Unknown
+	scorer  *network.Scorer
+	met     *network.Unknown
 	checks  []dataset.NumberCheck
 	outputs []string
 	records dataset.Records

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // labelColumns names the labels that are written beside the predictions.
@@ -27,7 +27,7 @@ func (p *Predictions) labelColumns() (names []string) {
 type record struct {
 	kept                []string
 	predictions, labels []float32
-	explanations        []trainer.Explanation
+	explanations        []network.Explanation
 }
 
 // numbers returns the values of numberColumns.

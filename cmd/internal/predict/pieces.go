@@ -13,8 +13,8 @@ import (
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/explain"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trained/probe"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // scoresMemory is how many bytes of scores are held for the metrics. The others wait in a temporary file.
@@ -22,15 +22,15 @@ const scoresMemory = 64 << 20
 
 // piece is some records on their way from the files to the output.
 type piece struct {
-	rows trainer.Range
+	rows network.Range
 	// kept has the columns to keep of each record, for output as text. texts and other are those of explain.Scored.
 	kept, texts [][]string
 	other       []float64
 
-	trainer.Scored
-	theirs       trainer.Scored // by the model that is compared
-	lookup       trainer.Lookup
-	explanations [][]trainer.Explanation // by record
+	network.Scored
+	theirs       network.Scored // by the model that is compared
+	lookup       network.Lookup
+	explanations [][]network.Explanation // by record
 	output
 }
 
@@ -45,7 +45,7 @@ type scoring struct {
 	records    *dataset.Split
 	first, end int64
 	// own are the scorers of the model, and others those of the one that is compared.
-	own, others trainer.Team
+	own, others network.Team
 	// blocks has the metrics of the blocks in which workers evaluate a split, and block those of the one under way.
 	blocks *eval.Collector
 	block  *eval.Accumulator

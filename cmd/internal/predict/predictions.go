@@ -24,9 +24,9 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/explain"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // Options say how predictions are written.
@@ -59,7 +59,7 @@ type Predictions struct {
 	source job.Data
 	split  string
 	data   *dataset.Set
-	scorer *trainer.Scorer
+	scorer *network.Scorer
 
 	to *bufio.Writer
 	// labelled says that records have labels; kept returns the values of the columns
@@ -68,7 +68,7 @@ type Predictions struct {
 	kept       func() ([]string, error, bool)
 	copier     *dataset.Copier // takes the place of kept for Parquet and Arrow
 	misfits    []dataset.Notice
-	met        *trainer.Unknown
+	met        *network.Unknown
 	evaluation explain.Evaluation
 	asking     *asking // nil except in Answer
 	worst      []report.Segment
@@ -126,8 +126,8 @@ func (o *Options) open(ctx context.Context, d job.Data, split string) (data *dat
 }
 
 // newUnknown returns a counter of the values that a model has no row for.
-func newUnknown(m trained.Member) (*trainer.Unknown, error) {
-	met, err := trainer.NewUnknown(m.Job, scored, m.Has)
+func newUnknown(m trained.Member) (*network.Unknown, error) {
+	met, err := network.NewUnknown(m.Job, scored, m.Has)
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trained"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // predicted scores records as fathom predict does: it reads them from a file.
@@ -60,11 +59,12 @@ func (p *predicted) scores(t *testing.T, columns []string, rows [][]string) (all
 		return nil, err
 	}
 	defer data.Close()
-	scorer, err := trainer.New(trainer.Config{Job: p.job, Data: data, Weights: p.model})
+	scorer, err := trained.Single(p.model, p.job).Scorer()
 	if err != nil {
 		return nil, err
 	}
-	err = scorer.Predict(t.Context(), "test", 0, 0, int64(len(rows)), func(_ int64, probabilities []float32, _ *dataset.Batch) error {
+	split, _ := data.Split("test")
+	err = scorer.Scan(t.Context(), split, 0, int64(len(rows)), func(_ int64, probabilities []float32, _ *dataset.Batch) error {
 		all = append(all, probabilities...)
 		return nil
 	})

@@ -33,7 +33,7 @@ var folders = []string{"shard", "compute", "proto", "ps", "coordinator", "worker
 // mustNotLink has what a package must not reach through any chain of imports. A name includes all that lies below it.
 var mustNotLink = map[string][]string{
 	// Users' services import this one, and should not get a cluster with it.
-	"worker/scoring": {"coordinator/store", "coordinator/follower", "ps/replica", "github.com/hashicorp/raft", "go.etcd.io", "k8s.io"},
+	"worker/scoring": {"coordinator/store", "coordinator/follower", "ps/replica", "worker/trainer", "github.com/hashicorp/raft", "go.etcd.io", "k8s.io"},
 	// A shard's state machine must be a function of its log.
 	"ps/fsm": {"proto", "ps/bucket", "google.golang.org/grpc"},
 }

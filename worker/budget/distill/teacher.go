@@ -11,8 +11,8 @@ import (
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trained/probe"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // Teacher is the full model, with its outputs for a sample of records. Several goroutines may teach different models with it.
@@ -223,7 +223,7 @@ func (t *Teacher) lacksValues(field int) bool {
 func (t *Teacher) labelled(b *batch, logits []float32) (sum float64, gradient []float32) {
 	gradient = make([]float32, len(logits))
 	if t.head.Retrieval != nil {
-		return new(trainer.InBatch).Loss(&t.Job.Spec.Data, gradient, logits, b.Batch, 1), gradient
+		return new(network.InBatch).Loss(&t.Job.Spec.Data, gradient, logits, b.Batch, 1), gradient
 	}
 	var weight float32
 	for _, task := range t.head.Tasks() {

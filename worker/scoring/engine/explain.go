@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // Explainer prepares the explanations of a request that has been scored. They compare with the records of another one of the
@@ -16,22 +16,22 @@ func (r *Request) Explainer(background *Request) (*Explainer, error) {
 	x := &Explainer{request: r, records: r.Raw(r.N)}
 	against := x.records.Blank()
 	if background != nil {
-		if background.N < 1 || background.N > trainer.BackgroundMax {
-			return nil, fmt.Errorf("the background has %d records: give from 1 to %d", background.N, trainer.BackgroundMax)
+		if background.N < 1 || background.N > network.BackgroundMax {
+			return nil, fmt.Errorf("the background has %d records: give from 1 to %d", background.N, network.BackgroundMax)
 		}
 		if background.Take(&background.records, background.N); background.records.Fault != nil {
 			return nil, fmt.Errorf("the background: %w", background.records.Fault)
 		}
 		against = background.Raw(background.N)
 	}
-	x.Explainer = trainer.NewExplainer(r.model.Head, against)
+	x.Explainer = network.NewExplainer(r.model.Head, against)
 	x.values = x.records.Largest() + against.Largest() + r.model.Head.Width
 	return x, nil
 }
 
 // Explainer explains the predictions of a request.
 type Explainer struct {
-	*trainer.Explainer
+	*network.Explainer
 	request *Request
 	records *dataset.Raw
 	// values is the most that a mixed record has, with its predictions.
@@ -51,7 +51,7 @@ func (x *Explainer) CheckCost() error {
 }
 
 // Of returns an explanation for each prediction of a record.
-func (x *Explainer) Of(ctx context.Context, record int) ([]trainer.Explanation, error) {
+func (x *Explainer) Of(ctx context.Context, record int) ([]network.Explanation, error) {
 	return x.Explain(ctx, x.score, x.records, record)
 }
 

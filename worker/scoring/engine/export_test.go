@@ -1,10 +1,10 @@
 package engine
 
-import "github.com/fathom-train/fathom/worker/trainer"
+import "github.com/fathom-train/fathom/worker/network"
 
 // Busy takes all processors of the model until free is called.
 func (m *Model) Busy() (free func()) {
-	var taken []*trainer.Scorer
+	var taken []*network.Scorer
 	for range cap(m.scorers) {
 		taken = append(taken, <-m.scorers)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trained"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // Model is an exported model that scores requests, several at a time. It is never changed.
@@ -45,7 +45,7 @@ type Model struct {
 	values   *dataset.Values // the pattern of those of requests
 	census   census
 	requests sync.Pool
-	scorers  chan *trainer.Scorer
+	scorers  chan *network.Scorer
 	waiting  atomic.Int64
 	small    together
 	// log and own are those of the model of an event log.
@@ -88,7 +88,7 @@ var processors = runtime.GOMAXPROCS(0)
 
 // load reads the tables and creates the scorers.
 func (m *Model) load(ctx context.Context, before *tables) error {
-	scorers := make([]*trainer.Scorer, processors)
+	scorers := make([]*network.Scorer, processors)
 	for _, member := range m.members.Members {
 		if err := checkRoom(member.Manifest); err != nil && m.cache == nil {
 			return err
@@ -107,7 +107,7 @@ func (m *Model) load(ctx context.Context, before *tables) error {
 			scorers[i] = scorers[i].Join(s)
 		}
 	}
-	m.scorers = make(chan *trainer.Scorer, len(scorers))
+	m.scorers = make(chan *network.Scorer, len(scorers))
 	for _, s := range scorers {
 		m.scorers <- s
 	}

@@ -82,7 +82,7 @@ func (p *packed) round(weights []float32) {
 	}
 }
 
-// Fill implements trainer.Filler for the most common rows: a weight and an embedding.
+// Fill implements network.Filler for the most common rows: a weight and an embedding.
 func (t *tables) Fill(columns [][]float32, keys []shard.Key, fields, shared int, precision string) bool {
 	if len(t.all) == 0 {
 		return false

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 const (
@@ -26,7 +26,7 @@ type Stages struct {
 }
 
 // scorer waits for a free scorer. Each model has its own, so a busy model does not fill the queue of another.
-func (m *Model) scorer(ctx context.Context) (*trainer.Scorer, error) {
+func (m *Model) scorer(ctx context.Context) (*network.Scorer, error) {
 	select {
 	case s := <-m.scorers:
 		return s, nil

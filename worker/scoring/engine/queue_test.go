@@ -7,13 +7,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // TestTooManyRequests: who would wait too long is told, and who has left waits no more.
 func TestTooManyRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &Model{scorers: make(chan *trainer.Scorer, 1)}
+		m := &Model{scorers: make(chan *network.Scorer, 1)}
 		begun := time.Now()
 		if _, err := m.scorer(t.Context()); !errors.Is(err, ErrBusy) || time.Since(begun) != waitMost {
 			t.Errorf("after %v: %v", time.Since(begun), err)

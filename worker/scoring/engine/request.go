@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // valuesMax limits the values of a request. The context is repeated for every candidate, so a small request with
@@ -103,7 +103,7 @@ func (r *Request) score(ctx context.Context) error {
 }
 
 // scoreWith scores the request alone.
-func (r *Request) scoreWith(s *trainer.Scorer) error {
+func (r *Request) scoreWith(s *network.Scorer) error {
 	r.Stages.Taken = time.Now()
 	scores, err := r.model.guard(func() ([]float32, error) { return s.Score(context.Background(), &r.records) })
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 // tables are those of a model, in memory or mapped, every row in the precision that the artifact has it in.
-// They implement trainer.Weights.
+// They implement network.Weights.
 type tables struct {
 	artifact *artifact.Artifact
 	cache    *cache

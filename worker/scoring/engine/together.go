@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // Dynamic batching. For a single record, reading the network's weights from memory takes longer than the arithmetic,
@@ -118,7 +118,7 @@ type batch struct {
 var batches = sync.Pool{New: func() any { return new(batch) }}
 
 // scoreWaiting scores the oldest queued requests. It reports whether r has left the queue, in this batch or another.
-func (r *Request) scoreWaiting(s *trainer.Scorer) bool {
+func (r *Request) scoreWaiting(s *network.Scorer) bool {
 	m := r.model
 	b := batches.Get().(*batch)
 	b.requests = m.small.next(b.requests)
@@ -131,7 +131,7 @@ func (r *Request) scoreWaiting(s *trainer.Scorer) bool {
 
 // scoreAll scores a batch and notifies each request. If the batch fails, for example because one score is NaN, the
 // requests are scored one by one, so that only the bad one fails.
-func scoreAll(s *trainer.Scorer, requests []*Request, all *dataset.Records) {
+func scoreAll(s *network.Scorer, requests []*Request, all *dataset.Records) {
 	if len(requests) == 0 {
 		return // other scorers have emptied the queue
 	}

@@ -5,13 +5,13 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // TestWhoIsBeingScoredLeavesFreeProcessorsAlone: it would try them in a loop otherwise, and synctest.Wait not return.
 func TestWhoIsBeingScoredLeavesFreeProcessorsAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &Model{scorers: make(chan *trainer.Scorer, 1)}
+		m := &Model{scorers: make(chan *network.Scorer, 1)}
 		r := &Request{model: m, N: 1, scored: make(chan error, 1)}
 		done := make(chan error, 1)
 		go func() { done <- r.scoreTogether(t.Context()) }()
@@ -32,7 +32,7 @@ func TestWhoIsBeingScoredLeavesFreeProcessorsAlone(t *testing.T) {
 // scores the next ones.
 func TestAFaultLeavesNobodyWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &Model{scorers: make(chan *trainer.Scorer, 1)}
+		m := &Model{scorers: make(chan *network.Scorer, 1)}
 		done := make(chan error, 3)
 		for range cap(done) {
 			r := &Request{model: m, N: 1, scored: make(chan error, 1)}

@@ -16,7 +16,7 @@ import (
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // Model is a trained model with the rows that have been read of it.
@@ -44,11 +44,11 @@ func Open(a *artifact.Artifact, j *job.Job) (*Model, error) {
 
 // Importances measures permutation importance: for each of n features it scores the records in which that one is shuffled, and
 // returns what judge makes of the score. rows are the model's, and atOnce features are measured at a time.
-func Importances[T any](ctx context.Context, m *Model, rows trainer.Weights, n, atOnce int, shuffled func(int) []*dataset.Batch, judge func(int, *Score) T) ([]T, error) {
-	all, scorers := make([]T, n), make([]*trainer.Scorer, max(1, atOnce))
+func Importances[T any](ctx context.Context, m *Model, rows network.Weights, n, atOnce int, shuffled func(int) []*dataset.Batch, judge func(int, *Score) T) ([]T, error) {
+	all, scorers := make([]T, n), make([]*network.Scorer, max(1, atOnce))
 	return all, parallel.InOrder(ctx, n, atOnce, func(ctx context.Context, thread, i int, _ *struct{}) (err error) {
 		if scorers[thread] == nil {
-			if scorers[thread], err = trainer.NewScorer(m.Job, rows, m.Dense, model.Weights{}); err != nil {
+			if scorers[thread], err = network.NewScorer(m.Job, rows, m.Dense, model.Weights{}); err != nil {
 				return err
 			}
 		}
@@ -61,14 +61,14 @@ func Importances[T any](ctx context.Context, m *Model, rows trainer.Weights, n, 
 }
 
 // Seen returns samples with the keys and weights that the model looks up: statistics take the place of values.
-func Seen(ctx context.Context, plan *embedding.Plan, from trainer.Weights, s embedding.Samples) (embedding.Samples, error) {
+func Seen(ctx context.Context, plan *embedding.Plan, from network.Weights, s embedding.Samples) (embedding.Samples, error) {
 	return plan.Resolve(s, func(table int, keys []shard.Key, values []float32) error {
 		return from.Pull(ctx, 0, []client.Rows{{Table: uint16(table), Width: embedding.CounterWidth, Keys: keys, Values: values}}, nil)
 	})
 }
 
 // Input returns what the model sees of samples: for every column, [n, fields*width].
-func Input(ctx context.Context, plan *embedding.Plan, from trainer.Weights, s embedding.Samples) ([][]float32, error) {
+func Input(ctx context.Context, plan *embedding.Plan, from network.Weights, s embedding.Samples) ([][]float32, error) {
 	seen, _, tables, err := Occurrences(ctx, plan, from, s)
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func Input(ctx context.Context, plan *embedding.Plan, from trainer.Weights, s em
 }
 
 // Occurrences returns Seen of samples and, by table, the key of every occurrence and a copy of the row that it reads.
-func Occurrences(ctx context.Context, plan *embedding.Plan, from trainer.Weights, s embedding.Samples) (seen embedding.Samples, keys [][]shard.Key, tables []embedding.TableRows, err error) {
+func Occurrences(ctx context.Context, plan *embedding.Plan, from network.Weights, s embedding.Samples) (seen embedding.Samples, keys [][]shard.Key, tables []embedding.TableRows, err error) {
 	if seen, err = Seen(ctx, plan, from, s); err != nil {
 		return seen, nil, nil, err
 	}

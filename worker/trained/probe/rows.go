@@ -7,13 +7,13 @@ import (
 
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/worker/internal/numbering"
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // Rows keeps the rows of a model that were asked for: the same records are scored many times. It answers for keys in any
 // order, and to several goroutines at once. Their pulls from one table of the model never overlap.
 type Rows struct {
-	of     trainer.Weights
+	of     network.Weights
 	tables []keptRows
 }
 
@@ -25,7 +25,7 @@ type keptRows struct {
 }
 
 // NewRows keeps the rows of a model with so many tables.
-func NewRows(of trainer.Weights, tables int) *Rows {
+func NewRows(of network.Weights, tables int) *Rows {
 	return &Rows{of: of, tables: make([]keptRows, tables)}
 }
 
@@ -39,7 +39,7 @@ func (r *Rows) Forget() {
 	}
 }
 
-// Pull implements trainer.Weights.
+// Pull implements network.Weights.
 func (r *Rows) Pull(ctx context.Context, version uint64, wanted []client.Rows, dense [][]float32) error {
 	for _, w := range wanted {
 		t := &r.tables[w.Table]
@@ -74,7 +74,7 @@ func (t *keptRows) copyKept(w client.Rows) (missing []int) {
 }
 
 // fetch fills in the rows at some places, and keeps them.
-func (t *keptRows) fetch(ctx context.Context, from trainer.Weights, version uint64, w client.Rows, places []int) error {
+func (t *keptRows) fetch(ctx context.Context, from network.Weights, version uint64, w client.Rows, places []int) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	read := w
@@ -94,7 +94,7 @@ func (t *keptRows) fetch(ctx context.Context, from trainer.Weights, version uint
 }
 
 // add reads the rows of new keys, which it sorts. mu is held.
-func (t *keptRows) add(ctx context.Context, from trainer.Weights, version uint64, w client.Rows) error {
+func (t *keptRows) add(ctx context.Context, from network.Weights, version uint64, w client.Rows) error {
 	if len(w.Keys) == 0 {
 		return nil
 	}

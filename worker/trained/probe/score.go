@@ -8,7 +8,7 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/trainer"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // Score is that of a model on the records.
@@ -34,8 +34,8 @@ type Score struct {
 
 // ScoreOf scores records with the rows of a model and dense tensors. The batches are scored side by side, so rows must allow
 // several pulls at a time.
-func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]float32, records []*dataset.Batch) (*Score, error) {
-	scorer, err := trainer.NewScorer(j, rows, dense, model.Weights{})
+func ScoreOf(ctx context.Context, j *job.Job, rows network.Weights, dense [][]float32, records []*dataset.Batch) (*Score, error) {
+	scorer, err := network.NewScorer(j, rows, dense, model.Weights{})
 	if err != nil {
 		return nil, err
 	}
@@ -43,21 +43,21 @@ func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]fl
 }
 
 // Towers returns what runs the network of a retrieval task on batches.
-func Towers(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]float32) (func(*dataset.Batch) ([]float32, error), error) {
-	scorer, err := trainer.NewScorer(j, rows, dense, model.Weights{})
+func Towers(ctx context.Context, j *job.Job, rows network.Weights, dense [][]float32) (func(*dataset.Batch) ([]float32, error), error) {
+	scorer, err := network.NewScorer(j, rows, dense, model.Weights{})
 	return func(b *dataset.Batch) ([]float32, error) { return scorer.Towers(ctx, &dataset.Records{Batch: *b}) }, err
 }
 
 // Predictions returns those that ScoreOf measures, record after record.
-func Predictions(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]float32, records ...*dataset.Batch) ([]float32, error) {
-	scorer, err := trainer.NewScorer(j, rows, dense, model.Weights{})
+func Predictions(ctx context.Context, j *job.Job, rows network.Weights, dense [][]float32, records ...*dataset.Batch) ([]float32, error) {
+	scorer, err := network.NewScorer(j, rows, dense, model.Weights{})
 	if err != nil {
 		return nil, err
 	}
 	return scorer.MeasuredAll(ctx, records)
 }
 
-func scoreBy(ctx context.Context, scorer *trainer.Scorer, j *job.Job, records []*dataset.Batch) (*Score, error) {
+func scoreBy(ctx context.Context, scorer *network.Scorer, j *job.Job, records []*dataset.Batch) (*Score, error) {
 	scores, err := scorer.MeasuredAll(ctx, records)
 	if err != nil {
 		return nil, err

@@ -9,8 +9,8 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/internal/recommend/events"
 	"github.com/fathom-train/fathom/worker/internal/recommend/nearest"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/report"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // Towers runs the network of a model on a batch.
@@ -83,7 +83,7 @@ type asking struct {
 
 // eachStep calls f for some steps. With final, all of them get the counts of the artifact.
 func (t *Trial) eachStep(ctx context.Context, towers Towers, steps []events.Step, final bool, f func(*asking) error) error {
-	vectors, err := trainer.ItemVectors(&t.catalog.Items, towers)
+	vectors, err := network.ItemVectors(&t.catalog.Items, towers)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,175 @@
+package network
+
+import (
+	"cmp"
+	"math/bits"
+	"slices"
+
+	"github.com/fathom-train/fathom/shard"
+)
+
+// dedup turns the keys of a batch's occurrences into the ascending list of
+// different keys, how often each occurs, and the place of every occurrence's
+// key in that list. Its buffers are reused from batch to batch.
+type dedup struct {
+	Keys   []shard.Key // ascending, unique
+	Counts []uint32    // occurrences, by place in Keys
+	Index  []int32     // place in Keys, by occurrence
+
+	slots   []int32     // open addressing: place in first, 0 = free
+	first   []shard.Key // unique keys in order of first occurrence, from 1
+	entries []entry     // the same with their places
+	sorter  keySorter
+	place   []int32 // place in Keys, by place in first
+}
+
+// entry is a key with its place before a sort, and perhaps its field.
+type entry struct {
+	key       shard.Key
+	at, field int32
+}
+
+// Build finds the different keys among keys.
+func (d *dedup) Build(keys []shard.Key) {
+	d.collect(keys)
+	n := len(d.first) - 1
+	d.entries = grow(d.entries, n)
+	for i, k := range d.first[1:] {
+		d.entries[i] = entry{key: k, at: int32(i + 1)}
+	}
+	d.Keys, d.Counts, d.place = grow(d.Keys, n), grow(d.Counts, n), grow(d.place, 1+n)
+	for at, e := range d.sorter.sort(d.entries) {
+		d.Keys[at] = e.key
+		d.place[e.at] = int32(at)
+	}
+	clear(d.Counts)
+	place, counts := d.place, d.Counts
+	for o, i := range d.Index {
+		at := place[i]
+		d.Index[o] = at
+		counts[at]++
+	}
+}
+
+// minSlots is the size of an empty table.
+const minSlots = 1 << 10
+
+// collect numbers the different keys in order of first occurrence. The table
+// keeps the size the last batch needed, so that it stays in the cache: most
+// keys of a batch are repeated. It grows when it is a quarter full.
+func (d *dedup) collect(keys []shard.Key) {
+	if d.slots == nil {
+		d.slots = make([]int32, minSlots)
+	} else if len(d.first)*16 < len(d.slots) && len(d.slots) > minSlots {
+		d.slots = d.slots[:len(d.slots)/2]
+	}
+	clear(d.slots)
+	d.first = append(d.first[:0], 0)
+	d.Index = grow(d.Index, len(keys))
+	for index := d.Index; len(keys) > 0; {
+		if 4*len(d.first) > len(d.slots) {
+			d.enlarge()
+		}
+		n := min(len(keys), minSlots/4)
+		d.first = slices.Grow(d.first, n)
+		d.first = d.first[:number(index[:n], keys[:n], d.slots, d.first[:cap(d.first)], int32(len(d.first)))]
+		keys, index = keys[n:], index[n:]
+	}
+}
+
+// number is collect for keys that the table has room for, and returns the next number. No processor foresees which keys
+// are new, so the loop does the same for all, and branches only on a collision.
+func number(index []int32, keys []shard.Key, slots []int32, first []shard.Key, next int32) int32 {
+	index = index[:len(keys)]
+	for o, k := range keys {
+		for at := slotOf(k); ; at++ {
+			slot := &slots[at&uint64(len(slots)-1)]
+			i := *slot
+			free := (i - 1) >> 31
+			if (first[i]^k)&^shard.Key(free) == 0 {
+				i |= next & free
+				*slot, index[o], first[next] = i, i, k
+				next -= free
+				break
+			}
+		}
+	}
+	return next
+}
+
+// slotOf spreads the keys. They are hashes already, but those of one shard
+// agree in their upper bits.
+func slotOf(k shard.Key) uint64 { return (uint64(k) * 0x9e3779b97f4a7c15) >> 32 }
+
+// enlarge doubles the table and enters the keys again.
+func (d *dedup) enlarge() {
+	n := 2 * len(d.slots)
+	if cap(d.slots) < n {
+		d.slots = make([]int32, n)
+	}
+	d.slots = d.slots[:n]
+	clear(d.slots)
+	mask := uint64(n - 1)
+	for i, k := range d.first[1:] {
+		at := slotOf(k) & mask
+		for d.slots[at] != 0 {
+			at = (at + 1) & mask
+		}
+		d.slots[at] = int32(i + 1)
+	}
+}
+
+// keySorter has the memory for sorting keys.
+type keySorter struct {
+	sorted []entry
+	starts []int32 // of the buckets
+}
+
+// sort returns the entries in ascending order, valid until the next call. A distribution by the leading bits leaves
+// few keys out of order if they are hashes, and an insertion sort moves these.
+func (d *keySorter) sort(entries []entry) []entry {
+	d.sorted = grow(d.sorted, len(entries))
+	low := ^shard.Key(0)
+	high := shard.Key(0)
+	for _, e := range entries {
+		low = min(low, e.key)
+		high = max(high, e.key)
+	}
+	width := bits.Len(uint(len(entries) * 3 / 2))
+	shift := max(0, bits.Len64(uint64(high-low))-width) & 63
+	d.starts = grow(d.starts, 1<<width)
+	starts, s := d.starts, d.sorted
+	clear(starts)
+	for _, e := range entries {
+		starts[(e.key-low)>>shift]++
+	}
+	var total, largest int32
+	for b, c := range starts {
+		starts[b], total, largest = total, total+c, max(largest, c)
+	}
+	for _, e := range entries {
+		at := &starts[(e.key-low)>>shift]
+		s[*at] = e
+		*at++
+	}
+	if largest > 64 { // the keys are no hashes
+		slices.SortFunc(s, func(a, b entry) int { return cmp.Compare(a.key, b.key) })
+		return s
+	}
+	for i := 1; i < len(s); i++ {
+		e, j := s[i], i
+		for ; j > 0 && s[j-1].key > e.key; j-- {
+			s[j] = s[j-1]
+		}
+		s[j] = e
+	}
+	return s
+}
+
+// grow returns s with length n, reallocated only when its capacity is too small.
+func grow[T any](s []T, n int) []T {
+	if cap(s) < n {
+		return make([]T, n, n+n/4)
+	}
+	return s[:n]
+}

@@ -1,6 +1,0 @@
-//go:build race
-
-package trainer
-
-// raceEnabled is true when the race detector, which allocates, is on.
-const raceEnabled = true
