@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/supernet"
@@ -526,7 +527,7 @@ func TestPredictReadsFiles(t *testing.T) {
 		"--data train.csv --out /no/where/x":       "no such file or directory",
 	} {
 		code, _, errs := command(t, nil, append([]string{"predict", "--model", dir, "--root", work}, strings.Fields(args)...)...)
-		if code != exitInput || !strings.Contains(errs, want) {
+		if code != app.ExitInput || !strings.Contains(errs, want) {
 			t.Errorf("%s: code %d, errors %q, want %q", args, code, errs, want)
 		}
 	}
@@ -545,7 +546,7 @@ func TestDamagedArtifactsAreRefused(t *testing.T) {
 			if err := os.WriteFile(path, []byte(changed), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if code, out, errs := command(t, nil, "predict", "--model", dir, "--split", "test"); code != exitFailed || out != "" || !strings.Contains(errs, "damaged") || !strings.Contains(errs, name) {
+			if code, out, errs := command(t, nil, "predict", "--model", dir, "--split", "test"); code != app.ExitFailed || out != "" || !strings.Contains(errs, "damaged") || !strings.Contains(errs, name) {
 				t.Errorf("%s of %s: code %d, %d bytes printed, errors %q", what, name, code, len(out), errs)
 			}
 		}
@@ -554,7 +555,7 @@ func TestDamagedArtifactsAreRefused(t *testing.T) {
 		}
 	}
 	predictJSON(t, "--model", dir, "--split", "test")
-	if code, _, errs := command(t, nil, "predict", "--model", t.TempDir(), "--split", "test"); code != exitInput || !strings.Contains(errs, "no artifact") {
+	if code, _, errs := command(t, nil, "predict", "--model", t.TempDir(), "--split", "test"); code != app.ExitInput || !strings.Contains(errs, "no artifact") {
 		t.Errorf("an empty directory: code %d, errors %q", code, errs)
 	}
 }
@@ -601,7 +602,7 @@ func TestExportOfACheckpoint(t *testing.T) {
 		"--checkpoint " + t.TempDir() + " --out x": "no checkpoint in",
 		"job --checkpoint x --out y":               "either a job or --checkpoint",
 	} {
-		if code, _, errs := command(t, nil, append([]string{"export"}, strings.Fields(args)...)...); code != exitInput || !strings.Contains(errs, want) {
+		if code, _, errs := command(t, nil, append([]string{"export"}, strings.Fields(args)...)...); code != app.ExitInput || !strings.Contains(errs, want) {
 			t.Errorf("%s: code %d, errors %q, want %q", args, code, errs, want)
 		}
 	}
@@ -621,9 +622,9 @@ func TestExportOfAJob(t *testing.T) {
 		want  string
 	}{
 		"done":      {proto.Phase_PHASE_DONE, 0, "small, step 20: "},
-		"failed":    {proto.Phase_PHASE_FAILED, exitInput, "no trained model: it is failed"},
-		"cancelled": {proto.Phase_PHASE_CANCELLED, exitInput, "no trained model: it is cancelled"},
-		"trains":    {proto.Phase_PHASE_TRAINING, exitInput, "no checkpoint in /checkpoints/small-00/7"}, // where the fake says it made one
+		"failed":    {proto.Phase_PHASE_FAILED, app.ExitInput, "no trained model: it is failed"},
+		"cancelled": {proto.Phase_PHASE_CANCELLED, app.ExitInput, "no trained model: it is cancelled"},
+		"trains":    {proto.Phase_PHASE_TRAINING, app.ExitInput, "no checkpoint in /checkpoints/small-00/7"}, // where the fake says it made one
 	} {
 		s := jobtest.Done()
 		s.Phase = c.phase

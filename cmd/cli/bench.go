@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/bench"
 	"github.com/fathom-train/fathom/cmd/internal/show/progress"
 	"github.com/fathom-train/fathom/cmd/internal/train"
@@ -26,11 +27,11 @@ import (
 // benchFlags are the flags of fathom bench.
 type benchFlags struct {
 	bench.Options
-	output   output
+	output   app.Output
 	insecure bool
 }
 
-func (a *app) newBench() *cobra.Command {
+func newBench(a *app.App) *cobra.Command {
 	var f benchFlags
 	var names []string
 	for _, k := range bench.Kinds {
@@ -62,35 +63,35 @@ wall-clock time, and per_cpu on the CPU time of the whole process. The column ot
 shows how many cores other processes used meanwhile; unless it is near 0, compare
 per_cpu.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkCPU(); err != nil {
+			if err := app.CheckCPU(); err != nil {
 				return err
 			}
 			kinds, err := chooseBenches(args, names)
 			if err != nil {
-				return usageError{err, cmd.UseLine()}
+				return app.WithUsage(err, cmd.UseLine())
 			}
 			if !cmd.Flags().Changed("output") {
-				if progress.NewScreen(a.out) == nil { // for a program
-					f.output = outputJSON
+				if progress.NewScreen(a.Out) == nil { // for a program
+					f.output = app.OutputJSON
 				}
 			}
 			if err := f.complete(cmd); err != nil {
-				return usageError{err, cmd.UseLine()}
+				return app.WithUsage(err, cmd.UseLine())
 			}
-			f.JSON, f.Out = f.output == outputJSON, a.out
+			f.JSON, f.Out = f.output == app.OutputJSON, a.Out
 			f.Train = func(ctx context.Context, j *job.Job, dir string, t bench.Training) error {
-				return a.trainMeasured(ctx, j, dir, train.Options{Insecure: f.insecure}, t)
+				return trainMeasured(ctx, a, j, dir, train.Options{Insecure: f.insecure}, t)
 			}
 			return bench.Run(cmd.Context(), kinds, f.Options)
 		},
 	}
 	f.add(cmd)
-	cmd.AddCommand(a.newBenchServe())
+	cmd.AddCommand(newBenchServe(a))
 	return cmd
 }
 
 func (f *benchFlags) add(cmd *cobra.Command) {
-	f.output.add(cmd)
+	f.output.Add(cmd)
 	o := cmd.Flags().Lookup("output")
 	o.Usage, o.DefValue = "output format: text or json (default text on a terminal, else json)", ""
 	flags := cmd.Flags()
@@ -107,7 +108,7 @@ func (f *benchFlags) add(cmd *cobra.Command) {
 	flags.IntVar(&f.Batches, "batches", 8, "step, cluster: number of distinct generated batches")
 	flags.IntVar(&f.Lanes, "lanes", 0, "step, cluster: micro-batches (lanes) of a step (default 1; cluster 4)")
 	flags.IntVar(&f.Shards, "shards", 0, "step, cluster: shards (default 1; cluster 4)")
-	addSets(cmd, &f.Sets)
+	app.AddSets(cmd, &f.Sets)
 	flags.IntVar(&f.Workers, "workers", 2, "cluster: worker processes")
 	flags.IntVar(&f.Servers, "ps", 0, "cluster: parameter servers (default as many as replicas)")
 	flags.BoolVar(&f.insecure, "insecure", false, "cluster: plain text between the processes, to see what TLS costs")
@@ -196,12 +197,12 @@ func didYouMean(word string, known []string) string {
 }
 
 // trainMeasured trains a job on a new cluster for fathom bench.
-func (a *app) trainMeasured(ctx context.Context, j *job.Job, dir string, how train.Options, t bench.Training) (err error) {
+func trainMeasured(ctx context.Context, a *app.App, j *job.Job, dir string, how train.Options, t bench.Training) (err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("make a working directory: %w", err)
 	}
 	started, restarted := false, func(process string, _ int) { t.Restarted(process) }
-	_, err = a.onLocalCluster(ctx, j, dir, how, restarted, func(up context.Context, c train.Cluster, api control.API) error {
+	_, err = onLocalCluster(ctx, a, j, dir, how, restarted, func(up context.Context, c train.Cluster, api control.API) error {
 		started = true
 		t.Started(c.Metrics())
 		name, err := api.Submit(up, j.JSON())
@@ -222,7 +223,7 @@ func (a *app) trainMeasured(ctx context.Context, j *job.Job, dir string, how tra
 		return cmp.Or(err, errors.New("the coordinator stopped reporting before the job had ended"))
 	})
 	if started && !errors.Is(err, context.Canceled) {
-		return a.explainFailure(err, dir)
+		return explainFailure(a, err, dir)
 	}
 	return err
 }

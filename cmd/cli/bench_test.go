@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/bench"
 	"github.com/fathom-train/fathom/cmd/internal/show/profile"
 	"github.com/fathom-train/fathom/cmd/internal/train"
@@ -24,7 +25,7 @@ func TestBenchRefuses(t *testing.T) {
 		"--ps 1 is not in [3, 256]":                    {"cluster", "--ps", "1", "--replicas", "3"},
 	} {
 		code, _, errs := command(t, &fakeControl{}, append([]string{"bench"}, args...)...)
-		if code != exitInput || !strings.Contains(errs, want) {
+		if code != app.ExitInput || !strings.Contains(errs, want) {
 			t.Errorf("%q: code %d, want %q in %s", args, code, want, errs)
 		}
 	}
@@ -37,10 +38,10 @@ func TestMeasuredTrainingEnds(t *testing.T) {
 	for want, status := range map[string]*proto.JobStatus{"": jobtest.Training(1), "job bench failed: no data": failed} {
 		a, _, _ := newTestApp(t, &fakeControl{watched: []*proto.JobStatus{status}})
 		c := &fakeCluster{}
-		a.startCluster = func(context.Context, *job.Job, string, train.Options, func(string, int)) (train.Cluster, error) {
+		a.StartCluster = func(context.Context, *job.Job, string, train.Options, func(string, int)) (train.Cluster, error) {
 			return c, nil
 		}
-		err := a.trainMeasured(t.Context(), &job.Job{}, t.TempDir(), train.Options{}, bench.Training{
+		err := trainMeasured(t.Context(), a, &job.Job{}, t.TempDir(), train.Options{}, bench.Training{
 			Started: func(profile.Endpoints) {},
 			Status:  func(context.Context, *proto.JobStatus) error { return bench.ErrMeasured },
 		})

@@ -14,13 +14,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/bench"
 )
 
-func (a *app) newBenchServe() *cobra.Command {
+func newBenchServe(a *app.App) *cobra.Command {
 	var (
 		o   bench.ServeOptions
-		out output
+		out app.Output
 	)
 	cmd := &cobra.Command{
 		Use:   "serve",
@@ -35,22 +36,22 @@ client sends its next request as soon as it has an answer, which measures the ma
 throughput.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkCPU(); err != nil {
+			if err := app.CheckCPU(); err != nil {
 				return err
 			}
 			if err := checkServeBench(&o); err != nil {
-				return usageError{err, cmd.UseLine()}
+				return app.WithUsage(err, cmd.UseLine())
 			}
-			o.JSON, o.Out = out == outputJSON, a.out
+			o.JSON, o.Out = out == app.OutputJSON, a.Out
 			o.Start = func(ctx context.Context, model string) (*bench.Served, error) {
-				return a.startServer(ctx, model, fmt.Sprintf("--realtime=%t", o.RealTime))
+				return startServer(ctx, a, model, fmt.Sprintf("--realtime=%t", o.RealTime))
 			}
 			return bench.Serve(cmd.Context(), o)
 		},
 	}
-	out.add(cmd)
+	out.Add(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&o.Model, "model", "", modelHelp+" (default an untrained DeepFM: 39 fields, width 16, layers 400, 400, 400)")
+	flags.StringVar(&o.Model, "model", "", app.ModelHelp+" (default an untrained DeepFM: 39 fields, width 16, layers 400, 400, 400)")
 	flags.IntVar(&o.Rows, "rows", 1_000_000, "embedding rows of the untrained model, divided evenly among its 39 fields")
 	flags.StringArrayVar(&o.Data, "data", nil, "file or URL with the records to send; may be given several times")
 	flags.StringVar(&o.Protocol, "protocol", "grpc", "grpc, http, or engine, which scores in this process without a network")
@@ -81,7 +82,7 @@ func checkServeBench(o *bench.ServeOptions) error {
 }
 
 // startServer starts this program as a server on loopback addresses.
-func (a *app) startServer(ctx context.Context, model string, more ...string) (*bench.Served, error) {
+func startServer(ctx context.Context, a *app.App, model string, more ...string) (*bench.Served, error) {
 	binary, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -89,7 +90,7 @@ func (a *app) startServer(ctx context.Context, model string, more ...string) (*b
 	args := []string{"serve", "--model", "bench=" + model, "--listen", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--insecure", "--log-level", "warn"}
 	cmd := exec.CommandContext(ctx, binary, append(args, more...)...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.Stderr = a.err
+	cmd.Stderr = a.Err
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/chaos"
 	"github.com/fathom-train/fathom/cmd/internal/process"
 	"github.com/fathom-train/fathom/cmd/internal/show/progress"
@@ -26,7 +27,7 @@ type chaosFlags struct {
 	run runFlags
 }
 
-func (a *app) newChaos() *cobra.Command {
+func newChaos(a *app.App) *cobra.Command {
 	var f chaosFlags
 	cmd := &cobra.Command{
 		Use:   "chaos JOB.yaml",
@@ -49,15 +50,15 @@ code is 1.`,
 			if err := f.check(); err != nil {
 				return err
 			}
-			j, err := a.loadJob(args[0], append(f.run.job.sets, sizeSets(cmd)...))
+			j, err := a.LoadJob(args[0], append(f.run.job.Sets, app.SizeSets(cmd)...))
 			if err != nil {
 				return err
 			}
-			return a.chaos(cmd.Context(), j, &f)
+			return runChaos(cmd.Context(), a, j, &f)
 		},
 	}
-	addSizes(cmd)
-	addSets(cmd, &f.run.job.sets)
+	app.AddSizes(cmd)
+	app.AddSets(cmd, &f.run.job.Sets)
 	cmd.Flags().Uint64Var(&f.Seed, "seed", 1, "seed of the faults")
 	cmd.Flags().IntVar(&f.Faults, "faults", 20, "number of faults to inject")
 	cmd.Flags().BoolVar(&f.Leaders, "leaders", false, "only kill the parameter server that leads shard 0")
@@ -67,25 +68,25 @@ code is 1.`,
 	cmd.Flags().StringVar(&f.Hash, "hash", "", "hash of the undisturbed model, if known; this skips the first training")
 	cmd.Flags().StringVar(&f.run.workdir, "workdir", "", "directory of logs and data (default a new one in the temporary directory)")
 	cmd.Flags().BoolVar(&f.run.insecure, "insecure", false, "disable TLS between the processes, so that every user of this machine can reach them")
-	f.run.output.add(cmd)
-	f.run.log.add(cmd)
+	f.run.output.Add(cmd)
+	f.run.log.Add(cmd)
 	return cmd
 }
 
 func (f *chaosFlags) check() error {
 	if f.Slow != "" && !(f.Speed >= 0.01 && f.Speed < 1) {
-		return usageError{errors.New("--speed must be at least 0.01, and less than 1"), ""}
+		return app.WithUsage(errors.New("--speed must be at least 0.01, and less than 1"), "")
 	}
 	if f.Faults < 0 || f.Faults == 0 && f.Slow == "" {
-		return usageError{errors.New("--faults must be at least 1"), ""}
+		return app.WithUsage(errors.New("--faults must be at least 1"), "")
 	}
 	if f.Hang < 0 {
-		return usageError{errors.New("--hang must not be negative"), ""}
+		return app.WithUsage(errors.New("--hang must not be negative"), "")
 	}
 	if f.Hash != "" && len(f.Hash) != 32 {
-		return usageError{fmt.Errorf("--hash %q is not a model hash: these have 32 hex digits", f.Hash), ""}
+		return app.WithUsage(fmt.Errorf("--hash %q is not a model hash: these have 32 hex digits", f.Hash), "")
 	}
-	if err := checkCPU(); err != nil {
+	if err := app.CheckCPU(); err != nil {
 		return err
 	}
 	return process.CheckOpenFiles()
@@ -94,27 +95,27 @@ func (f *chaosFlags) check() error {
 // errOtherModel is the failure that fathom chaos looks for.
 var errOtherModel = errors.New("the model differs from that of the undisturbed run")
 
-// chaos trains the job twice and compares.
-func (a *app) chaos(ctx context.Context, j *job.Job, f *chaosFlags) error {
+// runChaos trains the job twice and compares.
+func runChaos(ctx context.Context, a *app.App, j *job.Job, f *chaosFlags) error {
 	if names := chaos.Processes(j.Spec.Cluster); f.Slow != "" && !slices.Contains(names, f.Slow) {
-		return usageError{fmt.Errorf("--slow %s: the processes of this job are %s", f.Slow, strings.Join(names, ", ")), ""}
+		return app.WithUsage(fmt.Errorf("--slow %s: the processes of this job are %s", f.Slow, strings.Join(names, ", ")), "")
 	}
 	dir, err := train.MakeWorkdir(f.run.workdir)
 	if err != nil {
 		return err
 	}
-	f.Dir, f.Log = dir, a.err
+	f.Dir, f.Log = dir, a.Err
 	f.Train = func(ctx context.Context, dir string, m *chaos.Maker) (*proto.JobStatus, map[string]int, error) {
-		return a.trainFor(ctx, j, dir, f, m)
+		return trainFor(ctx, a, j, dir, f, m)
 	}
 	r, stopErr := chaos.Run(ctx, j, f.Options)
 	if r == nil {
 		return stopErr
 	}
-	if f.run.output == outputJSON {
-		err = writeJSON(a.out, r)
+	if f.run.output == app.OutputJSON {
+		err = app.WriteJSON(a.Out, r)
 	} else {
-		err = r.Write(a.out)
+		err = r.Write(a.Out)
 	}
 	if err != nil {
 		return err
@@ -132,7 +133,7 @@ func (a *app) chaos(ctx context.Context, j *job.Job, f *chaosFlags) error {
 // trainFor trains the job on a cluster of its own and returns the last status,
 // nil when it was not trained, and how often which process was started again. An
 // error beside a status is of the cluster's stop. m may be nil.
-func (a *app) trainFor(ctx context.Context, j *job.Job, dir string, f *chaosFlags, m *chaos.Maker) (s *proto.JobStatus, restarts map[string]int, err error) {
+func trainFor(ctx context.Context, a *app.App, j *job.Job, dir string, f *chaosFlags, m *chaos.Maker) (s *proto.JobStatus, restarts map[string]int, err error) {
 	dir, err = train.MakeWorkdir(dir)
 	if err != nil {
 		return nil, nil, err
@@ -141,10 +142,10 @@ func (a *app) trainFor(ctx context.Context, j *job.Job, dir string, f *chaosFlag
 		j = new(*j)
 		j.Spec.Checkpoint.Dir = filepath.Join(dir, train.CheckpointsDir)
 	}
-	p := progress.New(io.Discard, f.run.output == outputJSON, a.now)
+	p := progress.New(io.Discard, f.run.output == app.OutputJSON, a.Now)
 	training := train.Session{Progress: p}
 	o := train.Options{LogLevel: f.run.log.String(), Insecure: f.run.insecure, RestartsMax: 20 + 10*f.Faults}
-	_, err = a.onLocalCluster(ctx, j, dir, o, p.Restarted, func(ctx context.Context, c train.Cluster, control control.API) error {
+	_, err = onLocalCluster(ctx, a, j, dir, o, p.Restarted, func(ctx context.Context, c train.Cluster, control control.API) error {
 		training.Cluster, training.Control = c, control
 		if m != nil {
 			v, ok := c.(chaos.Cluster)
@@ -163,7 +164,7 @@ func (a *app) trainFor(ctx context.Context, j *job.Job, dir string, f *chaosFlag
 	if training.Cluster == nil {
 		return nil, nil, err
 	}
-	return s, training.Cluster.Restarts(), a.explainFailure(err, dir)
+	return s, training.Cluster.Restarts(), explainFailure(a, err, dir)
 }
 
 // watching is a progress that tells the maker of faults, too.

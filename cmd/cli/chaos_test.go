@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/chaos"
 	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto"
@@ -18,7 +19,7 @@ import (
 
 func TestChaosRefusesABadCommandLine(t *testing.T) {
 	for _, f := range []chaos.Options{{Faults: 0}, {Faults: 1, Hash: "abc"}} {
-		if err := (&chaosFlags{Options: f}).check(); exitCode(err) != exitInput {
+		if err := (&chaosFlags{Options: f}).check(); app.ExitCode(err) != app.ExitInput {
 			t.Errorf("%+v is refused with %v", f, err)
 		}
 	}
@@ -26,11 +27,11 @@ func TestChaosRefusesABadCommandLine(t *testing.T) {
 
 func TestChaosNeedsProcessesThatTakeSignals(t *testing.T) {
 	a, _, errs := newTestApp(t, &fakeControl{watched: []*proto.JobStatus{jobtest.Done()}})
-	a.startCluster = func(context.Context, *job.Job, string, train.Options, func(string, int)) (train.Cluster, error) {
+	a.StartCluster = func(context.Context, *job.Job, string, train.Options, func(string, int)) (train.Cluster, error) {
 		return &fakeCluster{}, nil
 	}
-	code := a.execute([]string{"chaos", writeJob(t, jobtest.Spec), "--hash", strings.Repeat("0", 32), "--workdir", filepath.Join(t.TempDir(), "work")})
-	if code != exitFailed || !strings.Contains(errs.String(), "cannot be signalled") {
+	code := execute(a, []string{"chaos", writeJob(t, jobtest.Spec), "--hash", strings.Repeat("0", 32), "--workdir", filepath.Join(t.TempDir(), "work")})
+	if code != app.ExitFailed || !strings.Contains(errs.String(), "cannot be signalled") {
 		t.Errorf("exit code %d, errors:\n%s", code, errs.String())
 	}
 }
@@ -47,11 +48,11 @@ func TestChaosReportsBeforeItComplains(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a, out, errs := newTestApp(t, &fakeControl{watched: []*proto.JobStatus{jobtest.Done()}})
 			c := killableCluster{&fakeCluster{stopErr: stopErr}}
-			a.startCluster = func(_ context.Context, _ *job.Job, dir string, _ train.Options, _ func(string, int)) (train.Cluster, error) {
+			a.StartCluster = func(_ context.Context, _ *job.Job, dir string, _ train.Options, _ func(string, int)) (train.Cluster, error) {
 				return c, os.MkdirAll(filepath.Join(dir, train.DataDir, "ps-0"), 0o700)
 			}
 			dir := filepath.Join(t.TempDir(), "work")
-			code := a.execute([]string{"chaos", writeJob(t, jobtest.Spec), "--faults", "2", "--workdir", dir})
+			code := execute(a, []string{"chaos", writeJob(t, jobtest.Spec), "--faults", "2", "--workdir", dir})
 			if !strings.Contains(out.String(), "the same model") || c.stopped != 2 {
 				t.Errorf("stopped %d times, printed:\n%s", c.stopped, out.String())
 			}
@@ -59,10 +60,10 @@ func TestChaosReportsBeforeItComplains(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if stopErr == nil && (code != exitDone || len(data) != 0) {
+			if stopErr == nil && (code != app.ExitDone || len(data) != 0) {
 				t.Errorf("exit code %d, left are %v: %s", code, data, errs.String())
 			}
-			if stopErr != nil && (code != exitFailed || len(data) != 2 || !strings.Contains(errs.String(), stopErr.Error())) {
+			if stopErr != nil && (code != app.ExitFailed || len(data) != 2 || !strings.Contains(errs.String(), stopErr.Error())) {
 				t.Errorf("exit code %d, left are %v: %s", code, data, errs.String())
 			}
 		})

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/show/logs"
 	"github.com/fathom-train/fathom/cmd/internal/train/shortjob"
 	"github.com/fathom-train/fathom/deploy/local"
@@ -37,7 +38,7 @@ func TestExitCodes(t *testing.T) {
 		want int
 	}{
 		"done":             {nil, 0},
-		"usage":            {usageError{errors.New("x"), "fathom x"}, 64},
+		"usage":            {app.WithUsage(errors.New("x"), "fathom x"), 64},
 		"input":            {wrap(fault.Input(errors.New("x"))), 64},
 		"faulty spec":      {wrap(&job.Faults{}), 64},
 		"faulty data":      {wrap(&dataset.InputError{}), 64},
@@ -45,10 +46,10 @@ func TestExitCodes(t *testing.T) {
 		"refused spec":     {wrap(status.Error(codes.InvalidArgument, "x")), 64},
 		"failed":           {errors.New("x"), 1},
 		"unreachable":      {wrap(status.Error(codes.Unavailable, "x")), 1},
-		"interrupted":      {wrap(errInterrupted), 130},
-		"interrupted, too": {errors.Join(errors.New("stop"), errInterrupted), 130},
+		"interrupted":      {wrap(app.ErrInterrupted), 130},
+		"interrupted, too": {errors.Join(errors.New("stop"), app.ErrInterrupted), 130},
 	} {
-		if got := exitCode(c.err); got != c.want {
+		if got := app.ExitCode(c.err); got != c.want {
 			t.Errorf("%s: exit code %d, want %d", name, got, c.want)
 		}
 	}
@@ -64,13 +65,13 @@ func TestErrorsAreOneLinePerFaultWithoutDecoration(t *testing.T) {
 		"faults":   {&job.Faults{List: []job.Fault{{Path: "a", Message: "b"}, {Path: "c", Message: "d"}}}, "fathom: a: b\nfathom: c: d\n"},
 		"rpc":      {fmt.Errorf("submit: %w", status.Error(codes.AlreadyExists, "job x is active")), "fathom: submit: job x is active\n"},
 		"mute rpc": {status.Error(codes.Unavailable, ""), "fathom: unavailable\n"},
-		"usage":    {usageError{errors.New("what?"), "fathom x Y"}, "fathom: what?\nfathom: usage: fathom x Y; --help says more\n"},
+		"usage":    {app.WithUsage(errors.New("what?"), "fathom x Y"), "fathom: what?\nfathom: usage: fathom x Y; --help says more\n"},
 		"none":     {nil, ""},
 		"codes":    {errors.New("field \x1b[2Jx\r: what?\n\ty"), "fathom: field \\x1b[2Jx\\r: what?\nfathom: y\n"},
 		"a file":   {fmt.Errorf("read: %w", &fs.PathError{Op: "open", Path: "a\nfathom: done", Err: fs.ErrNotExist}), "fathom: read: open a\\nfathom: done: file does not exist\n"},
 	} {
 		var out lockedBuffer
-		tellError(&out, c.err)
+		app.TellError(&out, c.err)
 		if out.String() != c.want {
 			t.Errorf("%s: %q, want %q", name, out.String(), c.want)
 		}
@@ -78,7 +79,7 @@ func TestErrorsAreOneLinePerFaultWithoutDecoration(t *testing.T) {
 }
 
 func TestCommandLineFaults(t *testing.T) {
-	t.Setenv(coordinatorEnv, "")
+	t.Setenv(app.CoordinatorEnv, "")
 	for _, c := range []struct{ line, want string }{
 		{"nonsense", "nonsense"},
 		{"status --nonsense", "nonsense"},
@@ -93,7 +94,7 @@ func TestCommandLineFaults(t *testing.T) {
 		{"job validate /no/such/job.yaml", "/no/such/job.yaml"},
 	} {
 		code, out, errs := command(t, &fakeControl{}, strings.Fields(c.line)...)
-		if code != exitInput || !strings.Contains(errs, c.want) || out != "" {
+		if code != app.ExitInput || !strings.Contains(errs, c.want) || out != "" {
 			t.Errorf("%s: code %d, want 64 and %q in:\n%s%s", c.line, code, c.want, errs, out)
 		}
 		for line := range strings.Lines(errs) {
@@ -148,7 +149,7 @@ func TestSubmitReportsEveryFault(t *testing.T) {
 	t.Parallel()
 	path := writeJob(t, strings.NewReplacer(`"epochs":2`, `"epochs":-1`, `"lr"`, `"lrr"`).Replace(jobtest.Spec))
 	code, _, errs := command(t, &fakeControl{}, "submit", path, "--coordinator", "127.0.0.1:1", "--insecure")
-	if code != exitInput || strings.Count(errs, "fathom: "+path+":") != 2 {
+	if code != app.ExitInput || strings.Count(errs, "fathom: "+path+":") != 2 {
 		t.Errorf("code %d, errors:\n%s", code, errs)
 	}
 }
@@ -170,7 +171,7 @@ func TestJobCommands(t *testing.T) {
 	if code, out, errs := command(t, nil, "job", "explain", path); code != 0 || !strings.Contains(out, "batch_size: 100") {
 		t.Errorf("explain: %d %q %q", code, out, errs)
 	}
-	if code, _, _ := command(t, nil, "job", "explain", path, "--train-rows", "-1"); code != exitInput {
+	if code, _, _ := command(t, nil, "job", "explain", path, "--train-rows", "-1"); code != app.ExitInput {
 		t.Errorf("explain with negative rows: %d, want 64", code)
 	}
 	code, out, _ = command(t, nil, "job", "schema")
@@ -182,13 +183,13 @@ func TestJobCommands(t *testing.T) {
 func TestJobFromStandardInput(t *testing.T) {
 	t.Parallel()
 	a, out, errs := newTestApp(t, nil)
-	a.in = strings.NewReader(jobtest.Spec)
-	if code := a.execute([]string{"job", "validate", "-"}); code != 0 || !strings.Contains(out.String(), "valid") {
+	a.In = strings.NewReader(jobtest.Spec)
+	if code := execute(a, []string{"job", "validate", "-"}); code != 0 || !strings.Contains(out.String(), "valid") {
 		t.Errorf("code %d, %q %q", code, out.String(), errs.String())
 	}
 	a, _, errs = newTestApp(t, nil)
-	a.in = strings.NewReader(strings.Repeat("#", shortjob.BytesMax+1))
-	if code := a.execute([]string{"job", "validate", "-"}); code != exitInput || !strings.Contains(errs.String(), "larger than") {
+	a.In = strings.NewReader(strings.Repeat("#", shortjob.BytesMax+1))
+	if code := execute(a, []string{"job", "validate", "-"}); code != app.ExitInput || !strings.Contains(errs.String(), "larger than") {
 		t.Errorf("code %d of a huge job, %q", code, errs.String())
 	}
 }
@@ -217,7 +218,7 @@ small  done       20/20     0.7100   0.0s
 		t.Errorf("status of a job that is done:\n%s", out)
 	}
 	code, _, errs := command(t, f, "status", "other", "--coordinator", "127.0.0.1:1", "--insecure")
-	if code != exitFailed || errs != "fathom: get job status: no job \"other\"\n" {
+	if code != app.ExitFailed || errs != "fathom: get job status: no job \"other\"\n" {
 		t.Errorf("status of no job: %d %q", code, errs)
 	}
 	code, out, _ = command(t, f, "cancel", "next", "--coordinator", "127.0.0.1:1", "--insecure")
@@ -269,21 +270,21 @@ func TestWatchPrintsExactlyTheResultAsJSON(t *testing.T) {
 func TestWatchInterrupted(t *testing.T) {
 	t.Parallel()
 	a, _, errs := newTestApp(t, &fakeControl{watched: []*proto.JobStatus{jobtest.Training(1)}})
-	a.interrupts.raise()
-	if code := a.execute([]string{"watch", "--coordinator", "127.0.0.1:1", "--insecure"}); code != exitInterrupted || !strings.Contains(errs.String(), "fathom: interrupted\n") {
+	a.Interrupts.Raise()
+	if code := execute(a, []string{"watch", "--coordinator", "127.0.0.1:1", "--insecure"}); code != app.ExitInterrupted || !strings.Contains(errs.String(), "fathom: interrupted\n") {
 		t.Errorf("code %d, errors %q", code, errs.String())
 	}
 }
 
 func TestSecondInterruptKills(t *testing.T) {
 	t.Parallel()
-	i := newInterrupts(t.Context())
+	i := app.NewInterrupts(t.Context())
 	killed := 0
-	i.onSecond(func() { killed++ })
-	if i.raise() || i.ctx.Err() == nil || killed != 0 {
+	i.OnSecond(func() { killed++ })
+	if i.Raise() || i.Ctx.Err() == nil || killed != 0 {
 		t.Error("the first signal must only end the context")
 	}
-	if !i.raise() || killed != 1 {
+	if !i.Raise() || killed != 1 {
 		t.Error("the second signal must kill")
 	}
 }
@@ -305,7 +306,7 @@ func TestNodesAndTheirLogs(t *testing.T) {
 	if !strings.Contains(out, "ps-0") || !strings.Contains(out, "1m01s") || !strings.Contains(out, "worker-0  worker  -     no            -      -       -  -") {
 		t.Errorf("nodes:\n%s", out)
 	}
-	var nodes []nodeJSON
+	var nodes []struct{ Alive bool }
 	_, out, _ = command(t, f, "nodes", "--coordinator", "127.0.0.1:1", "--insecure", "-o", "json")
 	if err := json.Unmarshal([]byte(out), &nodes); err != nil || len(nodes) != 2 || !nodes[0].Alive {
 		t.Errorf("nodes -o json: %v\n%s", err, out)
@@ -321,7 +322,7 @@ func TestNodesAndTheirLogs(t *testing.T) {
 		}
 	}
 	code, _, errs := command(t, f, "logs", "ps-9", "--coordinator", "127.0.0.1:1", "--insecure")
-	if code != exitInput || !strings.Contains(errs, "ps-0, worker-0") {
+	if code != app.ExitInput || !strings.Contains(errs, "ps-0, worker-0") {
 		t.Errorf("logs of no node: %d %q", code, errs)
 	}
 }
@@ -332,7 +333,7 @@ func TestLogsOfANodeThatAnswersOtherwise(t *testing.T) {
 	defer s.Close()
 	f := &fakeControl{nodes: []*proto.NodeStatus{{Node: "ps-0", MetricsAddress: s.Listener.Addr().String()}}}
 	code, _, errs := command(t, f, "logs", "ps-0", "--coordinator", "127.0.0.1:1", "--insecure")
-	if code != exitFailed || !strings.Contains(errs, "404") {
+	if code != app.ExitFailed || !strings.Contains(errs, "404") {
 		t.Errorf("code %d, errors %q", code, errs)
 	}
 }
@@ -350,7 +351,7 @@ func TestLogsOfALocalRun(t *testing.T) {
 	if code, out, errs := command(t, nil, "logs", "ps/1", "--workdir", dir); code != 0 || out != "hello\n" {
 		t.Errorf("logs: %d %q %q", code, out, errs)
 	}
-	if code, _, errs := command(t, nil, "logs", "ps/2", "--workdir", dir); code != exitInput || !strings.Contains(errs, "ps-2.log") {
+	if code, _, errs := command(t, nil, "logs", "ps/2", "--workdir", dir); code != app.ExitInput || !strings.Contains(errs, "ps-2.log") {
 		t.Errorf("logs of no process: %d %q", code, errs)
 	}
 }
@@ -361,11 +362,11 @@ func TestLogFileIsFollowed(t *testing.T) {
 	if err := os.WriteFile(path, []byte("one\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f := newInterrupts(t.Context())
+	f := app.NewInterrupts(t.Context())
 	read, written := io.Pipe()
 	lines := bufio.NewScanner(read)
 	ended := make(chan error)
-	go func() { ended <- logs.File(f.ctx, written, path, true) }()
+	go func() { ended <- logs.File(f.Ctx, written, path, true) }()
 	if !lines.Scan() || lines.Text() != "one" {
 		t.Errorf("the first line is %q", lines.Text())
 	}
@@ -380,7 +381,7 @@ func TestLogFileIsFollowed(t *testing.T) {
 	if !lines.Scan() || lines.Text() != "two" {
 		t.Errorf("the second line is %q", lines.Text())
 	}
-	f.raise()
+	f.Raise()
 	if err := <-ended; err == nil {
 		t.Error("an interrupted command ended well")
 	}

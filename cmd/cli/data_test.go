@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -43,7 +44,7 @@ func TestDataInspect(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, errs = command(t, nil, "data", "inspect", path)
-	if code != exitInput || !strings.Contains(errs, "train.csv:3") {
+	if code != app.ExitInput || !strings.Contains(errs, "train.csv:3") {
 		t.Errorf("inspect of faulty data: %d %q", code, errs)
 	}
 }
@@ -71,7 +72,7 @@ func TestDataSynthWritesWhatInspectReads(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "data.yaml")); err != nil {
 		t.Error(err)
 	}
-	if code, _, _ := command(t, nil, append(args, "--format", "xml")...); code != exitInput {
+	if code, _, _ := command(t, nil, append(args, "--format", "xml")...); code != app.ExitInput {
 		t.Errorf("unknown format: code %d, want 64", code)
 	}
 }

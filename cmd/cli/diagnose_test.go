@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/diagnose"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -87,7 +88,7 @@ func TestDiagnoseModels(t *testing.T) {
 		{[]string{"--model", model, "--data", data, "--average", "x"}, "two models"},
 		{[]string{"--model", filepath.Join(model, "none")}, "none"},
 	} {
-		if code, _, errs := command(t, nil, append([]string{"diagnose"}, c.args...)...); code != exitInput || !strings.Contains(errs, c.want) {
+		if code, _, errs := command(t, nil, append([]string{"diagnose"}, c.args...)...); code != app.ExitInput || !strings.Contains(errs, c.want) {
 			t.Errorf("%v: code %d, want 64 and %q in %q", c.args, code, c.want, errs)
 		}
 	}

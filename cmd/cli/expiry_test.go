@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/deploy/certs"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -27,12 +28,12 @@ func TestCertificatesThatRunOutAreSeenComing(t *testing.T) {
 		t.Fatal(err)
 	}
 	a, out, errs := newTestApp(t, &fakeControl{jobs: []*proto.JobStatus{jobtest.Training(1)}})
-	a.now = time.Now
-	if code := a.execute([]string{"status", "--coordinator", "127.0.0.1:1", "--credentials", anna}); code != 0 || !strings.Contains(errs.String(), "expires in 3.0 days") {
+	a.Now = time.Now
+	if code := execute(a, []string{"status", "--coordinator", "127.0.0.1:1", "--credentials", anna}); code != 0 || !strings.Contains(errs.String(), "expires in 3.0 days") {
 		t.Errorf("status: code %d, errors %q", code, errs.String())
 	}
-	a.now = func() time.Time { return time.Now().Add(100 * time.Hour) }
-	if code := a.execute([]string{"certs", "show", anna}); code != 0 || !strings.Contains(out.String(), "admin anna of cluster shop") || !strings.Contains(out.String(), "expired at") {
+	a.Now = func() time.Time { return time.Now().Add(100 * time.Hour) }
+	if code := execute(a, []string{"certs", "show", anna}); code != 0 || !strings.Contains(out.String(), "admin anna of cluster shop") || !strings.Contains(out.String(), "expired at") {
 		t.Errorf("show: code %d, output %q", code, out.String())
 	}
 }
@@ -50,7 +51,7 @@ func TestCertsIssueReplacesNobodyElse(t *testing.T) {
 		role, name, out string
 		code            int
 	}{
-		{"ps", "x", x, 0}, {"ps", "x", x, 0}, {"admin", "x", x, exitInput}, {"ps", "y", x, exitInput}, {"admin", "ca", ca, exitInput}, {"admin", "..", "", exitInput},
+		{"ps", "x", x, 0}, {"ps", "x", x, 0}, {"admin", "x", x, app.ExitInput}, {"ps", "y", x, app.ExitInput}, {"admin", "ca", ca, app.ExitInput}, {"admin", "..", "", app.ExitInput},
 	} {
 		args := []string{"certs", "issue", c.role, c.name, "--ca", ca}
 		if c.out != "" {
@@ -80,8 +81,8 @@ func TestCredentialsOfAnotherAuthorityAreCalledThat(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = onlyOneTLS(errors.New("no coordinator serves at x: tls: failed to verify certificate: x509: certificate signed by unknown authority"), self)
-	if exitCode(err) != exitInput || !strings.Contains(err.Error(), "another authority") || strings.Contains(err.Error(), "no coordinator") {
+	err = app.OnlyOneTLS(errors.New("no coordinator serves at x: tls: failed to verify certificate: x509: certificate signed by unknown authority"), self)
+	if app.ExitCode(err) != app.ExitInput || !strings.Contains(err.Error(), "another authority") || strings.Contains(err.Error(), "no coordinator") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -90,7 +91,7 @@ func TestCertificatesOfNodesAreWarnedOf(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 12, 20, 0, 0, 0, 0, time.UTC)
 	in := func(d time.Duration) int64 { return now.Add(d).Unix() }
-	got := strings.Join(expiryOfNodes([]*proto.NodeStatus{
+	got := strings.Join(app.CertificateWarnings([]*proto.NodeStatus{
 		{Node: "plain"}, {Node: "fresh", CertificateEndsUnix: in(90 * 24 * time.Hour)},
 		{Node: "worker-0", CertificateEndsUnix: in(3 * 24 * time.Hour)}, {Node: "ps-1", CertificateEndsUnix: in(-time.Hour)},
 	}, now), "\n")

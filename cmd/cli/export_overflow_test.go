@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/trained"
@@ -49,14 +50,14 @@ func TestExportRefusesWeightsThatDoNotFit(t *testing.T) {
 			out := filepath.Join(t.TempDir(), "out")
 			code, _, errs := command(t, nil, "export", "--model", model, "--precision", precision, "--out", out)
 			_, err := os.Stat(out)
-			refused := code == exitInput && err != nil && strings.Contains(errs, `"user"`) && strings.Contains(errs, "does not fit")
-			if fits := slices.Contains(fit, precision); fits && code != exitDone || !fits && !refused {
+			refused := code == app.ExitInput && err != nil && strings.Contains(errs, `"user"`) && strings.Contains(errs, "does not fit")
+			if fits := slices.Contains(fit, precision); fits && code != app.ExitDone || !fits && !refused {
 				t.Errorf("%v as %s: exit %d, %s", weight, precision, code, errs)
 			}
 		}
 		// A budget chooses among the precisions that fit.
 		code, _, errs := command(t, nil, "export", "--model", model, "--budget", "45%", "--data", data, "--out", filepath.Join(t.TempDir(), "out"))
-		if fit != nil && code != exitDone || fit == nil && code != exitInput {
+		if fit != nil && code != app.ExitDone || fit == nil && code != app.ExitInput {
 			t.Errorf("%v within a budget: exit %d, %s", weight, code, errs)
 		}
 	}
@@ -70,7 +71,7 @@ func TestOverflowedArtifactGoesNoFurther(t *testing.T) {
 		{"export", "--precision", "f32", "--out", filepath.Join(t.TempDir(), "f32")},
 		{"serve", "--listen", "127.0.0.1:0", "--grpc", "127.0.0.1:0"},
 	} {
-		if code, _, errs := command(t, nil, append(args, "--model", "testdata/overflowed")...); code != exitInput || !strings.Contains(errs, "infinite") {
+		if code, _, errs := command(t, nil, append(args, "--model", "testdata/overflowed")...); code != app.ExitInput || !strings.Contains(errs, "infinite") {
 			t.Errorf("%v: exit %d, %s", args, code, errs)
 		}
 	}

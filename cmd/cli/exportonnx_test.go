@@ -6,10 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 )
 
 // TestExportONNX: the inputs are texts where there are values, and nothing is left behind.
 func TestExportONNX(t *testing.T) {
+	type input struct{ Name, Type, Dims string }
 	t.Parallel()
 	work := t.TempDir()
 	if err := os.WriteFile(filepath.Join(work, "train.csv"), []byte("label,user,price\n1,u1,2\n0,u2,3\n"), 0o600); err != nil {
@@ -26,8 +29,12 @@ func TestExportONNX(t *testing.T) {
 			args = append(args, "--values", values)
 		}
 		code, out, errs := onnx(args...)
-		var r onnxResult
-		if err := json.Unmarshal([]byte(out), &r); err != nil || code != 0 || len(r.Inputs) != 2 || r.Inputs[0] != (onnxInput{"user", want, "n,1"}) {
+		var r struct {
+			File      string
+			FileBytes int64 `json:"file_bytes"`
+			Inputs    []input
+		}
+		if err := json.Unmarshal([]byte(out), &r); err != nil || code != 0 || len(r.Inputs) != 2 || r.Inputs[0] != (input{"user", want, "n,1"}) {
 			t.Fatalf("code %d, %+v, error %v, errors %q", code, r, err, errs)
 		}
 		if info, err := os.Stat(r.File); err != nil || info.Size() != r.FileBytes {
@@ -43,7 +50,7 @@ func TestExportONNX(t *testing.T) {
 		"--out x --format onxx":               "want artifact or onnx",
 		"--out x --format artifact --lists u": "need --format onnx",
 	} {
-		if code, _, errs := onnx(strings.Fields(args)...); code != exitInput || !strings.Contains(errs, want) {
+		if code, _, errs := onnx(strings.Fields(args)...); code != app.ExitInput || !strings.Contains(errs, want) {
 			t.Errorf("%s: code %d, errors %q, want %q", args, code, errs, want)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -121,22 +122,22 @@ func (f *fakeControl) Close() error { f.closed = true; return nil }
 func command(t *testing.T, c *fakeControl, args ...string) (code int, out, errs string) {
 	t.Helper()
 	a, stdout, stderr := newTestApp(t, c)
-	return a.execute(args), stdout.String(), stderr.String()
+	return execute(a, args), stdout.String(), stderr.String()
 }
 
-func newTestApp(t *testing.T, c *fakeControl) (a *app, out, errs *lockedBuffer) {
+func newTestApp(t *testing.T, c *fakeControl) (a *app.App, out, errs *lockedBuffer) {
 	t.Helper()
 	out, errs = &lockedBuffer{}, &lockedBuffer{}
 	kept := t.TempDir()
-	a = &app{
-		in: &bytes.Buffer{}, out: out, err: errs,
-		interrupts: newInterrupts(t.Context()),
-		dial:       func([]string, *identity.Source, ...grpc.DialOption) (control.API, error) { return c, nil },
-		exportServers: func(_ context.Context, _ control.API, _ *identity.Source, s *proto.JobStatus, dir string, _ func(float64)) (*artifact.Manifest, error) {
+	a = &app.App{
+		In: &bytes.Buffer{}, Out: out, Err: errs,
+		Interrupts: app.NewInterrupts(t.Context()),
+		Dial:       func([]string, *identity.Source, ...grpc.DialOption) (control.API, error) { return c, nil },
+		ExportServers: func(_ context.Context, _ control.API, _ *identity.Source, s *proto.JobStatus, dir string, _ func(float64)) (*artifact.Manifest, error) {
 			return &artifact.Manifest{Step: s.GetStep(), Name: s.GetJob(), StateHash: s.GetModelHash()}, os.MkdirAll(dir, 0o755)
 		},
-		runsDir: func() (string, error) { return kept, nil },
-		now:     func() time.Time { return jobtest.Start },
+		RunsDir: func() (string, error) { return kept, nil },
+		Now:     func() time.Time { return jobtest.Start },
 	}
 	return a, out, errs
 }

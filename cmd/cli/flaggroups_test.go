@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/spf13/pflag"
+
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 )
 
 func TestHelpListsEveryFlagOnceAndTheCommonOnesFirst(t *testing.T) {
-	root, _ := new(app).newRoot()
+	root, _ := newRoot(new(app.App))
 	known := map[string]bool{}
 	for _, cmd := range root.Commands() {
 		help := cmd.UsageString()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 )
@@ -50,16 +51,16 @@ func TestFollowReadsAStoreWithoutACluster(t *testing.T) {
 	}
 	page := filepath.Join(workdir, "days.html")
 	code, out, errs := command(t, nil, "follow", workdir, "--report", page)
-	want(t, code, exitDone, out+errs, "newest model 000001", "0.7500", "NOTE on monday.csv: a lasting change")
+	want(t, code, app.ExitDone, out+errs, "newest model 000001", "0.7500", "NOTE on monday.csv: a lasting change")
 	if html, err := os.ReadFile(page); err != nil || !strings.Contains(string(html), "<td>0.7500</td>") {
 		t.Errorf("the page lacks the day: %v", err)
 	}
 	code, out, errs = command(t, nil, "follow", store, "-o", "json")
-	want(t, code, exitDone, out+errs, `"days"`, `"model": "000001"`, `"outcome": "published"`)
+	want(t, code, app.ExitDone, out+errs, `"days"`, `"model": "000001"`, `"outcome": "published"`)
 	code, _, errs = command(t, nil, "follow", t.TempDir())
-	want(t, code, exitInput, errs, "has no files of a follower")
+	want(t, code, app.ExitInput, errs, "has no files of a follower")
 	code, _, errs = command(t, nil, "follow", "leaveout")
-	want(t, code, exitInput, errs, "nor one of the commands")
+	want(t, code, app.ExitInput, errs, "nor one of the commands")
 }
 
 func TestCorrectionsNeedNoCluster(t *testing.T) {
@@ -69,11 +70,11 @@ func TestCorrectionsNeedNoCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, errs := command(t, nil, "follow", "retry", "--workdir", store, "sunday.csv")
-	want(t, code, exitInput, errs, "there is no file sunday.csv")
+	want(t, code, app.ExitInput, errs, "there is no file sunday.csv")
 	code, _, errs = command(t, nil, "follow", "leave-out", "--workdir", store, "monday.csv")
-	want(t, code, exitDone, errs, "when it runs next")
+	want(t, code, app.ExitDone, errs, "when it runs next")
 	code, out, _ := command(t, nil, "follow", store)
-	want(t, code, exitDone, out, "has not run since leave-out monday.csv", "fathom follow retry --workdir "+store)
+	want(t, code, app.ExitDone, out, "has not run since leave-out monday.csv", "fathom follow retry --workdir "+store)
 }
 
 func TestFlagsThatMeanNothingWithoutFollow(t *testing.T) {
@@ -97,11 +98,11 @@ spec: {model: {name: lr}, data: {format: csv, train: [day.csv], fields: [{name: 
 		t.Fatal(err)
 	}
 	for here, want := range map[bool]int{true: 1, false: 3} {
-		source, err := new(app).source(path, nil)
+		source, err := new(app.App).Source(path, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		what, j, err := (&jobFlags{publish: t.TempDir()}).followJob(path, source, here)
+		what, j, err := (&app.JobFlags{Publish: t.TempDir()}).FollowJob(path, source, here)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/schema"
 	"github.com/fathom-train/fathom/deploy/jobs"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -23,10 +24,10 @@ import (
 // initFlags are the flags of fathom init.
 type initFlags struct {
 	out, example string
-	guessFlags
+	app.GuessFlags
 }
 
-func (a *app) newInit() *cobra.Command {
+func newInit(a *app.App) *cobra.Command {
 	var f initFlags
 	cmd := &cobra.Command{
 		Use:   "init DATA... | init --example NAME",
@@ -56,20 +57,20 @@ With --example, fathom writes a job for generated data or a public data set inst
 				if len(args) > 0 {
 					return fault.Input(errors.New("give either files or --example"))
 				}
-				if f.given() {
+				if f.Given() {
 					return fault.Input(errors.New("--example writes a finished job, so it takes only --out: edit the job afterwards"))
 				}
-				return a.writeExample(&f)
+				return writeExample(a, &f)
 			}
 			if len(args) == 0 {
 				return fault.Input(fmt.Errorf("name your data, or one of the examples: --example %s", strings.Join(exampleNames(), ", ")))
 			}
-			return a.initJob(cmd.Context(), &f, args)
+			return initJob(cmd.Context(), a, &f, args)
 		},
 	}
 	cmd.Flags().StringVar(&f.out, "out", "", "the job file to write (default job.yaml, or NAME.yaml of an example)")
-	f.addLabel(cmd)
-	f.guessFlags.add(cmd)
+	f.AddLabel(cmd)
+	f.GuessFlags.Add(cmd)
 	cmd.Flags().StringVar(&f.example, "example", "", "write the example with this `NAME`, such as quickstart; fathom init without arguments lists all")
 	return cmd
 }
@@ -86,7 +87,7 @@ func exampleNames() (names []string) {
 	return names
 }
 
-func (a *app) writeExample(f *initFlags) error {
+func writeExample(a *app.App, f *initFlags) error {
 	body, err := jobs.Files.ReadFile(f.example + ".yaml")
 	if err != nil {
 		return fault.Input(fmt.Errorf("there is no example %q: the examples are %s", f.example, strings.Join(exampleNames(), ", ")))
@@ -95,14 +96,14 @@ func (a *app) writeExample(f *initFlags) error {
 	if err := writeNew(out, body); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(a.out, "%s is written; train it with\n  fathom run %s\n", text.Line(out), text.Shell(out))
+	_, err = fmt.Fprintf(a.Out, "%s is written; train it with\n  fathom run %s\n", text.Line(out), text.Shell(out))
 	return err
 }
 
 // initJob looks at the data and writes the job.
-func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
+func initJob(ctx context.Context, a *app.App, f *initFlags, files []string) error {
 	out := cmp.Or(f.out, "job.yaml")
-	o, err := f.options()
+	o, err := f.Options()
 	if err != nil {
 		return err
 	}
@@ -131,8 +132,8 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	if err := writeNew(out, body); err != nil {
 		return err
 	}
-	printEscaped(a.out, made.Summary())
-	_, err = fmt.Fprintf(a.out, "\n%s is written; read it, then train with\n  fathom run %s\n", text.Line(out), text.Shell(out))
+	app.PrintEscaped(a.Out, made.Summary())
+	_, err = fmt.Fprintf(a.Out, "\n%s is written; read it, then train with\n  fathom run %s\n", text.Line(out), text.Shell(out))
 	return err
 }
 

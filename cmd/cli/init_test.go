@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 )
 
 func TestInitWritesAJobThatIsValid(t *testing.T) {
@@ -38,7 +40,7 @@ func TestInitWritesAJobThatIsValid(t *testing.T) {
 	if code, _, errs := command(t, nil, "data", "inspect", out); code != 0 {
 		t.Errorf("inspect: code %d, %q", code, errs)
 	}
-	if code, _, errs := command(t, nil, "init", filepath.Join(dir, "train.csv"), "--out", out); code != exitInput || !strings.Contains(errs, "exists already") {
+	if code, _, errs := command(t, nil, "init", filepath.Join(dir, "train.csv"), "--out", out); code != app.ExitInput || !strings.Contains(errs, "exists already") {
 		t.Errorf("a second init: code %d, %q", code, errs)
 	}
 }
@@ -52,7 +54,7 @@ func TestInitWritesExamples(t *testing.T) {
 	if code, _, errs := command(t, nil, "job", "validate", out); code != 0 {
 		t.Errorf("the example is not valid: %q", errs)
 	}
-	if code, _, errs := command(t, nil, "init", "--example", "none"); code != exitInput || !strings.Contains(errs, "quickstart") {
+	if code, _, errs := command(t, nil, "init", "--example", "none"); code != app.ExitInput || !strings.Contains(errs, "quickstart") {
 		t.Errorf("an unknown example: code %d, %q", code, errs)
 	}
 }

@@ -7,22 +7,23 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/deploy/kube/request"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 )
 
-func (a *app) newJob() *cobra.Command {
-	return parentOf(&cobra.Command{
+func newJob(a *app.App) *cobra.Command {
+	return app.ParentOf(&cobra.Command{
 		Use:   "job",
 		Short: "Check and explain job files, without running anything",
-	}, a.newJobValidate(), a.newJobExplain(), a.newJobPropose(), a.newJobSchema())
+	}, newJobValidate(a), newJobExplain(a), newJobPropose(a), newJobSchema(a))
 }
 
-func (a *app) newJobValidate() *cobra.Command {
+func newJobValidate(a *app.App) *cobra.Command {
 	var (
 		sets []string
-		o    output
+		o    app.Output
 	)
 	cmd := &cobra.Command{
 		Use:   "validate JOB.yaml",
@@ -32,37 +33,37 @@ model from the same data. Each error is printed on a line of its own, with its
 position in the file.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			j, err := a.loadJob(args[0], sets)
+			j, err := a.LoadJob(args[0], sets)
 			if err != nil {
 				return err
 			}
-			if o == outputJSON {
-				return writeJSON(a.out, map[string]string{"job": j.Metadata.Name, "spec_digest": j.Digest()})
+			if o == app.OutputJSON {
+				return app.WriteJSON(a.Out, map[string]string{"job": j.Metadata.Name, "spec_digest": j.Digest()})
 			}
-			_, err = fmt.Fprintf(a.out, "%s: job %s is valid, digest %s\n", args[0], j.Metadata.Name, j.Digest())
+			_, err = fmt.Fprintf(a.Out, "%s: job %s is valid, digest %s\n", args[0], j.Metadata.Name, j.Digest())
 			return err
 		},
 	}
-	addSets(cmd, &sets)
-	o.add(cmd)
+	app.AddSets(cmd, &sets)
+	o.Add(cmd)
 	return cmd
 }
 
-func (a *app) newJobExplain() *cobra.Command {
+func newJobExplain(a *app.App) *cobra.Command {
 	var (
 		sets      []string
 		size      job.Size
 		cpu       int
 		serverCPU int
 		network   bool
-		o         output
+		o         app.Output
 	)
 	cmd := &cobra.Command{
 		Use:   "explain JOB.yaml",
 		Short: "Print a job with all defaults, and estimate its steps, its parameters and the cluster it needs",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if o == outputJSON && (network || size != job.Size{} || cpu != 0 || serverCPU != 0) {
+			if o == app.OutputJSON && (network || size != job.Size{} || cpu != 0 || serverCPU != 0) {
 				return fault.Input(errors.New("-o json prints only the job: leave out --network, --rows, --waiting, --train-rows, --worker-cpu and --server-cpu"))
 			}
 			if cpu < 0 {
@@ -74,71 +75,71 @@ func (a *app) newJobExplain() *cobra.Command {
 			if err := request.CheckSize(size); err != nil {
 				return err
 			}
-			j, given, err := a.loadGiven(args[0], sets)
+			j, given, err := a.LoadGiven(args[0], sets)
 			if err != nil {
 				return err
 			}
-			if o == outputJSON {
-				return writeJSON(a.out, json.RawMessage(j.JSON()))
+			if o == app.OutputJSON {
+				return app.WriteJSON(a.Out, json.RawMessage(j.JSON()))
 			}
 			if network {
-				return j.ExplainNetwork(a.out, size.Records)
+				return j.ExplainNetwork(a.Out, size.Records)
 			}
 			if size, err = request.WithCores(j, size, cpu, serverCPU); err != nil {
 				return err
 			}
-			return j.ExplainFor(a.out, given, size)
+			return j.ExplainFor(a.Out, given, size)
 		},
 	}
-	addSets(cmd, &sets)
+	app.AddSets(cmd, &sets)
 	cmd.Flags().BoolVar(&network, "network", false, "print only the model, as a list of blocks that you can edit")
 	cmd.Flags().Int64Var(&size.Records, "train-rows", 0, "number of training records, if known (not needed for synthetic data)")
 	cmd.Flags().Int64Var(&size.IDs, "rows", 0, "number of embedding rows, if known (fathom data inspect counts them)")
 	cmd.Flags().Int64Var(&size.Waiting, "waiting", 0, "number of values that min_count leaves without a row, if known (fathom data inspect counts them)")
 	cmd.Flags().IntVar(&cpu, "worker-cpu", 0, "CPU of a worker for the estimates of time, in thousandths of a processor (default what fathom launch requests)")
 	cmd.Flags().IntVar(&serverCPU, "server-cpu", 0, "the same for a parameter server")
-	o.add(cmd)
+	o.Add(cmd)
 	return cmd
 }
 
-func (a *app) newJobPropose() *cobra.Command {
-	var f jobFlags
-	var o output
+func newJobPropose(a *app.App) *cobra.Command {
+	var f app.JobFlags
+	var o app.Output
 	cmd := &cobra.Command{
 		Use:   "propose SHORT.yaml",
 		Short: "Print the job that fills in a short one, as fathom infers it from the data",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f.follow = f.publish != ""
-			s, err := a.sourceFor(args[0], nil, &f)
+			f.Follow = f.Publish != ""
+			s, err := a.SourceFor(args[0], nil, &f)
 			if err != nil {
 				return err
 			}
 			if s.Proposal == nil {
 				return fault.Input(errors.New("this job has an apiVersion, so nothing is guessed for it: fathom job explain shows its defaults"))
 			}
-			if err := s.KeepGuesses(cmd.Context(), f.publish); err != nil {
+			if err := s.KeepGuesses(cmd.Context(), f.Publish); err != nil {
 				return err
 			}
-			if o == outputJSON {
-				return writeLine(a.out, map[string]string{"proposal": string(s.Proposal)})
+			if o == app.OutputJSON {
+				return app.WriteLine(a.Out, map[string]string{"proposal": string(s.Proposal)})
 			}
-			_, err = a.out.Write(s.Proposal)
+			_, err = a.Out.Write(s.Proposal)
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&f.publish, "publish", "", "model store of a continual training, which keeps the schema that was first inferred")
-	o.add(cmd)
+	cmd.Flags().StringVar(&f.Publish, "publish", "", "model store of a continual training, which keeps the schema that was first inferred")
+	o.Add(cmd)
 	return cmd
 }
 
-func (a *app) newJobSchema() *cobra.Command {
+func newJobSchema(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
 		Short: "Print the JSON Schema of job files, for editors",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			_, err := a.out.Write(job.JSONSchema())
+			_, err := a.Out.Write(job.JSONSchema())
 			return err
 		},
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -21,16 +22,16 @@ func TestLaunchToFollowFiles(t *testing.T) {
 	}
 	follow := []string{"--follow", "--publish", "s3://models/clicks"}
 	code, _, errs := launch("--follow", "--publish", "models")
-	want(t, code, exitInput, errs, "--follow needs --publish URL")
+	want(t, code, app.ExitInput, errs, "--follow needs --publish URL")
 	code, out, errs := launch(append(follow, "--wait", "false")...)
-	want(t, code, exitDone, out+errs, "statefulset.apps/clicks-coordinator created\n")
+	want(t, code, app.ExitDone, out+errs, "statefulset.apps/clicks-coordinator created\n")
 	if len(k.control.follows) > 0 {
 		t.Error("coordinators that do not run yet were asked")
 	}
 	for _, wait := range []string{"false", "ready"} {
 		k.control.follows = nil
 		code, out, errs = launch(append(follow, "--wait", wait)...)
-		want(t, code, exitDone, errs, "clicks: follows files: 0 trained on")
+		want(t, code, app.ExitDone, errs, "clicks: follows files: 0 trained on")
 		if strings.Count(out, "\n") != strings.Count(out, " unchanged\n") || strings.Contains(errs, "the next files") {
 			t.Errorf("changed:\n%s%s", out, errs)
 		}
@@ -39,14 +40,14 @@ func TestLaunchToFollowFiles(t *testing.T) {
 		}
 	}
 	code, out, errs = launch(append(follow, "--wait", "ready", "--set", "spec.train.epochs=3")...)
-	want(t, code, exitDone, out+errs, "the next files are trained on with\n", "  spec.train.epochs: ", "configmap/clicks-job configured\n")
+	want(t, code, app.ExitDone, out+errs, "the next files are trained on with\n", "  spec.train.epochs: ", "configmap/clicks-job configured\n")
 	if sets := k.control.follows[1].GetBegin().GetSets(); len(sets) == 0 || sets[0] != "spec.train.epochs=3" {
 		t.Errorf("asked for the sets %q", sets)
 	}
 	code, _, errs = launch("--wait", "false")
-	want(t, code, exitInput, errs, "cluster clicks was launched to follow files: add --follow")
+	want(t, code, app.ExitInput, errs, "cluster clicks was launched to follow files: add --follow")
 	// Somebody ends it, and whoever watches hears that.
 	k.control.follower, k.control.follows = nil, nil
 	code, _, errs = launch(follow...)
-	want(t, code, exitDone, errs, "no files are followed any more")
+	want(t, code, app.ExitDone, errs, "no files are followed any more")
 }

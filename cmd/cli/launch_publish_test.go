@@ -3,8 +3,8 @@ package cli
 import (
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -16,28 +16,28 @@ func TestLaunchSucceedsOnlyOnceTheModelIsPublished(t *testing.T) {
 	done := quickstartStatus(t, proto.Phase_PHASE_DONE)
 	k.control.jobs, k.control.watched = []*proto.JobStatus{done}, []*proto.JobStatus{done}
 	code, _, errs := k.launch()
-	want(t, code, exitDone, errs, "launch again with --publish URL", "fathom export --on kubernetes -n ml --cluster quickstart --out DIR")
+	want(t, code, app.ExitDone, errs, "launch again with --publish URL", "fathom export --on kubernetes -n ml --cluster quickstart --out DIR")
 
 	done.Publication = &proto.Publication{Models: modelsURL, Error: "the bucket is full"}
 	code, out, errs := timeOutOnceReady(k.launch, "--publish", modelsURL, "--rm")
-	want(t, code, exitFailed, out+errs, "statefulset.apps/quickstart-coordinator configured\n", "its model is not published: the bucket is full")
+	want(t, code, app.ExitFailed, out+errs, "statefulset.apps/quickstart-coordinator configured\n", "its model is not published: the bucket is full")
 	if strings.Contains(out, "deleted") {
 		t.Errorf("something is deleted after a failure:\n%s", out)
 	}
 
 	done.Publication = &proto.Publication{Models: modelsURL, HeldBack: []string{"day2.csv: its label rate is 0 %"}}
 	code, out, errs = k.launch("--publish", modelsURL, "--rm")
-	want(t, code, exitGate, errs, "day2.csv: its label rate is 0 %", "launch again with --force-publish")
+	want(t, code, app.ExitGate, errs, "day2.csv: its label rate is 0 %", "launch again with --force-publish")
 	if strings.Contains(out, "deleted") {
 		t.Errorf("the cluster of a model that is held back is deleted:\n%s", out)
 	}
 	// The verdict of the earlier coordinators does not end a launch that overrules it.
 	code, out, _ = timeOutOnceReady(k.launch, "--publish", modelsURL, "--force-publish")
-	want(t, code, exitTempFail, out, "statefulset.apps/quickstart-coordinator configured\n")
+	want(t, code, app.ExitTempFail, out, "statefulset.apps/quickstart-coordinator configured\n")
 
 	done.Publication = &proto.Publication{Models: modelsURL, Model: "s3://models/clicks/000001?region=x", Findings: []byte(`{"budget": {"full": {"table_file_bytes": 7340032}}}`)}
 	code, out, _ = k.launch("--publish", modelsURL, "--rm")
-	want(t, code, exitDone, out, "7.0 MiB", "published s3://models/clicks/000001?region=x\n", "statefulset.apps/quickstart-ps deleted\n", "secret/quickstart-ca deleted\n")
+	want(t, code, app.ExitDone, out, "7.0 MiB", "published s3://models/clicks/000001?region=x\n", "statefulset.apps/quickstart-ps deleted\n", "secret/quickstart-ca deleted\n")
 }
 
 func TestWhatCannotBePublishedIsRefused(t *testing.T) {
@@ -58,29 +58,7 @@ func TestWhatCannotBePublishedIsRefused(t *testing.T) {
 		"--rm --publish s3://m --wait false": "leave out --wait false",
 	} {
 		code, _, errs := k.launch(strings.Fields(flags)...)
-		want(t, code, exitInput, errs, reason)
-	}
-}
-
-// TestWaitingForAModelHasAnEnd, unless an export is under way.
-func TestWaitingForAModelHasAnEnd(t *testing.T) {
-	for want, told := range map[string]func(minute uint64) *proto.Publication{
-		"": func(uint64) *proto.Publication { return &proto.Publication{Models: modelsURL, Term: 1} },
-		"no coordinator has been restarted": func(uint64) *proto.Publication {
-			return &proto.Publication{Models: "s3://earlier", Model: "s3://earlier/000001"}
-		},
-		"one coordinator after the other": func(minute uint64) *proto.Publication { return &proto.Publication{Models: modelsURL, Term: minute} },
-	} {
-		w, got := publishWatch{models: modelsURL, timeout: 15 * time.Minute, terms: map[uint64]bool{}}, ""
-		for minute := uint64(0); minute < 60 && got == ""; minute++ {
-			var err error
-			if got, err = w.look(told(minute), time.Time{}.Add(time.Duration(minute)*time.Minute)); err != nil {
-				got = err.Error()
-			}
-		}
-		if !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("%q, want %q", got, want)
-		}
+		want(t, code, app.ExitInput, errs, reason)
 	}
 }
 
@@ -90,18 +68,8 @@ func TestCoordinatorsThatPublishHaveMoreMemory(t *testing.T) {
 	k := newKube(t)
 	_, plain, _ := k.launch("--dry-run", "client", "-o", "yaml")
 	code, out, _ := k.launch("--dry-run", "client", "-o", "yaml", "--publish", "s3://models/$(x)", "--keep-models", "2", "--from", "s3://models/old")
-	want(t, code, exitDone, out, "- --publish\n        - s3://models/$$(x)\n        - --keep-models\n", `"model": "s3://models/old"`)
+	want(t, code, app.ExitDone, out, "- --publish\n        - s3://models/$$(x)\n        - --keep-models\n", `"model": "s3://models/old"`)
 	if strings.Count(out, limit) != strings.Count(plain, limit)+1 {
 		t.Errorf("no coordinator has a limit of 1 GiB:\n%s", out)
-	}
-}
-
-func TestLaunchWaitsForTheModelStoreUntilTheJobsDeadline(t *testing.T) {
-	w := publishWatch{models: modelsURL, timeout: 15 * time.Minute, outage: time.Hour, terms: map[uint64]bool{}}
-	for minute := range time.Duration(61) {
-		_, err := w.look(&proto.Publication{Models: modelsURL, Error: "503", Outage: true}, time.Time{}.Add(minute*time.Minute))
-		if (err != nil) != (minute == 60) {
-			t.Fatalf("minute %d: %v", minute, err)
-		}
 	}
 }

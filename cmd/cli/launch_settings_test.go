@@ -4,15 +4,12 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/deploy/kube/manifest"
-	"github.com/fathom-train/fathom/proto/job"
 )
 
 func TestSettingsStandForFlags(t *testing.T) {
@@ -23,30 +20,16 @@ func TestSettingsStandForFlags(t *testing.T) {
 	}
 	code, byFlags, errs := command(t, nil, "manifest", file, "-n", "ml", "--image", "fathom:v2", "--rows", "20000000", "--replace-lost-nodes",
 		"--pool", "fast=3,cpu=500", "--page-host", "a.example", "--page-annotation", `"a=b=c,""d"""`, "--patch", patch)
-	want(t, code, exitDone, byFlags+errs, `a: b=c,"d"`)
+	want(t, code, app.ExitDone, byFlags+errs, `a: b=c,"d"`)
 	settings := []string{"manifest", file, "--image", "fathom:v2", "--set", "metadata.namespace=ml", "--set", `spec.launch={image: "fathom:v1", rows: 20000000,
 		replace_lost_nodes: true, pool: ["fast=3,cpu=500"], page_host: a.example, page_annotation: {a: 'b=c,"d"'}, patch: [{kind: Pod, spec: {priority: 3}}], suspend: true}`}
 	code, bySettings, errs := command(t, nil, settings...)
-	want(t, code, exitDone, errs, "spec.launch.suspend is ignored")
+	want(t, code, app.ExitDone, errs, "spec.launch.suspend is ignored")
 	if bySettings != byFlags {
 		t.Errorf("the settings give other objects than the flags:\n%s", bySettings)
 	}
 	code, _, errs = command(t, nil, append(settings, "-n", "other")...)
-	want(t, code, exitInput, errs, `metadata.namespace is "ml", but --namespace is "other"`)
-}
-
-func TestEverySettingHasItsFlag(t *testing.T) {
-	var cmd cobra.Command
-	new(launchFlags).add(&cmd)
-	var without []string
-	for field := range reflect.TypeFor[job.Launch]().Fields() {
-		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); cmd.Flag(strings.ReplaceAll(name, "_", "-")) == nil {
-			without = append(without, name)
-		}
-	}
-	if !slices.Equal(without, []string{"suspend", "deadline_minutes", "recover_after_minutes", "keep_cluster", "schedule", "serve"}) {
-		t.Errorf("only the operator would obey %v", without)
-	}
+	want(t, code, app.ExitInput, errs, `metadata.namespace is "ml", but --namespace is "other"`)
 }
 
 func TestCoordinatorsReadTheJobThatWasLaunched(t *testing.T) {
@@ -55,16 +38,16 @@ func TestCoordinatorsReadTheJobThatWasLaunched(t *testing.T) {
 		t.Fatal(examples, err)
 	}
 	for _, example := range examples {
-		j, err := new(app).loadJob(example, []string{"spec.train.restore_best=false", "spec.model.dropout=0", "spec.train.optimizer.weight_decay=0"})
+		j, err := new(app.App).LoadJob(example, []string{"spec.train.restore_best=false", "spec.model.dropout=0", "spec.train.optimizer.weight_decay=0"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		objects, err := manifest.Render(j, manifest.Options{Image: "fathom:v1", ServerMemory: gib, WorkerMemory: gib})
+		objects, err := manifest.Render(j, manifest.Options{Image: "fathom:v1", ServerMemory: 1 << 30, WorkerMemory: 1 << 30})
 		if err != nil {
 			t.Fatal(err)
 		}
 		files := objects[slices.IndexFunc(objects, func(o manifest.Object) bool { return o["kind"] == "ConfigMap" })]["data"].(manifest.Object)
-		read, err := (&app{in: strings.NewReader(files[manifest.JobFile].(string))}).loadSubmitted("-", nil)
+		read, err := (&app.App{In: strings.NewReader(files[manifest.JobFile].(string))}).LoadSubmitted("-", nil)
 		if err != nil || !bytes.Equal(read.JSON(), j.JSON()) {
 			t.Errorf("%s becomes another job: %v", example, err)
 		}

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/deploy/kube/launch/launchtest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -65,16 +66,16 @@ func want(t *testing.T, code, wantCode int, text string, wants ...string) {
 func TestLaunchTwiceChangesNothing(t *testing.T) {
 	k := newKube(t)
 	code, out, errs := k.launch("--wait", "ready")
-	want(t, code, exitDone, out+errs, "secret/quickstart-ps-tls created\n", "statefulset.apps/quickstart-ps created\n", "etcd 3/3, coordinator 2/2, ps 3/3, worker 2/2 running\n")
+	want(t, code, app.ExitDone, out+errs, "secret/quickstart-ps-tls created\n", "statefulset.apps/quickstart-ps created\n", "etcd 3/3, coordinator 2/2, ps 3/3, worker 2/2 running\n")
 	code, out, _ = k.launch("--wait", "false")
-	want(t, code, exitDone, out, "statefulset.apps/quickstart-ps unchanged\n")
+	want(t, code, app.ExitDone, out, "statefulset.apps/quickstart-ps unchanged\n")
 	if strings.Count(out, "\n") != strings.Count(out, " unchanged\n") {
 		t.Errorf("changed:\n%s", out)
 	}
 	code, out, _ = k.launch("--diff", "--page-host", "watch.example.net")
-	want(t, code, exitFailed, out, "# secret/quickstart-coordinator-tls created\n", "+  - host: watch.example.net\n")
+	want(t, code, app.ExitFailed, out, "# secret/quickstart-coordinator-tls created\n", "+  - host: watch.example.net\n")
 	code, out, _ = k.launch("--diff")
-	want(t, code, exitDone, out)
+	want(t, code, app.ExitDone, out)
 	if out != "" {
 		t.Errorf("diff of nothing:\n%s", out)
 	}
@@ -83,13 +84,13 @@ func TestLaunchTwiceChangesNothing(t *testing.T) {
 func TestLaunchShowsBeforeItChanges(t *testing.T) {
 	k := newKube(t)
 	code, out, _ := k.launch("--dry-run", "client", "-o", "yaml")
-	want(t, code, exitDone, out, "kind: StatefulSet\n")
+	want(t, code, app.ExitDone, out, "kind: StatefulSet\n")
 	code, out, _ = k.launch("--dry-run", "client")
-	want(t, code, exitDone, out, "statefulset.apps/quickstart-ps rendered (client dry run)\n")
+	want(t, code, app.ExitDone, out, "statefulset.apps/quickstart-ps rendered (client dry run)\n")
 	code, out, _ = k.launch("--dry-run", "server")
-	want(t, code, exitDone, out, "secret/quickstart-ps-tls created (server dry run)", "statefulset.apps/quickstart-ps created (server dry run)\n")
+	want(t, code, app.ExitDone, out, "secret/quickstart-ps-tls created (server dry run)", "statefulset.apps/quickstart-ps created (server dry run)\n")
 	code, out, _ = k.launch("--dry-run", "server", "-o", "yaml")
-	want(t, code, exitDone, out, "type: ClusterIP\n") // what the server fills in
+	want(t, code, app.ExitDone, out, "type: ClusterIP\n") // what the server fills in
 	code, out, errs := k.launch("--diff")
 	want(t, code, 1, out+errs, "# statefulset.apps/quickstart-ps created\n", "+kind: StatefulSet\n")
 	if calls := k.server.Calls(); len(calls) > 0 {
@@ -97,7 +98,7 @@ func TestLaunchShowsBeforeItChanges(t *testing.T) {
 	}
 	k.server.AddKind("monitoring.coreos.com/v1", "PodMonitor", "podmonitors")
 	code, out, _ = k.launch("--dry-run", "server")
-	want(t, code, exitDone, out, "podmonitor.monitoring.coreos.com/quickstart created")
+	want(t, code, app.ExitDone, out, "podmonitor.monitoring.coreos.com/quickstart created")
 }
 
 func TestLaunchFollowsTheJobToItsEnd(t *testing.T) {
@@ -105,7 +106,7 @@ func TestLaunchFollowsTheJobToItsEnd(t *testing.T) {
 	a, _, _ := newTestApp(t, nil)
 	load := func(sets ...string) *job.Job {
 		t.Helper()
-		j, err := a.loadJob(filepath.Join("..", "..", "deploy", "jobs", "quickstart.yaml"), sets)
+		j, err := a.LoadJob(filepath.Join("..", "..", "deploy", "jobs", "quickstart.yaml"), sets)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -118,24 +119,24 @@ func TestLaunchFollowsTheJobToItsEnd(t *testing.T) {
 		return k.launch()
 	}
 	code, out, errs := run(load())
-	want(t, code, exitDone, out+errs, "00112233445566778899aabbccddeeff")
+	want(t, code, app.ExitDone, out+errs, "00112233445566778899aabbccddeeff")
 	// A checkpoint of it was restored into other shards.
 	code, out, errs = run(load("spec.cluster.shards=8"))
-	want(t, code, exitDone, out+errs, "00112233445566778899aabbccddeeff")
+	want(t, code, app.ExitDone, out+errs, "00112233445566778899aabbccddeeff")
 	// Deleted without its volumes, launched as another job.
 	code, _, errs = run(load("spec.train.epochs=2"))
-	want(t, code, exitInput, errs, "spec.train.epochs: 2 before, 1 now\n", "fathom delete --purge quickstart")
+	want(t, code, app.ExitInput, errs, "spec.train.epochs: 2 before, 1 now\n", "fathom delete --purge quickstart")
 }
 
 func TestWhatALaunchedJobTrainsCannotChange(t *testing.T) {
 	k := newKube(t)
-	if code, _, errs := k.launch("--wait", "false"); code != exitDone {
+	if code, _, errs := k.launch("--wait", "false"); code != app.ExitDone {
 		t.Fatal(errs)
 	}
 	before := len(k.server.Calls())
 	for _, mode := range [][]string{{"--wait", "false"}, {"--diff"}, {"--dry-run", "server"}} {
 		code, _, errs := k.launch(append(mode, "--set", "spec.train.epochs=9", "--set", "spec.model.hidden=[8]", "--set", "spec.cluster.workers=3")...)
-		want(t, code, exitInput, errs, "fathom: job quickstart was launched as another job", "\nfathom: spec.train.epochs: 1 before, 9 now\n",
+		want(t, code, app.ExitInput, errs, "fathom: job quickstart was launched as another job", "\nfathom: spec.train.epochs: 1 before, 9 now\n",
 			"\nfathom: spec.model.hidden: [128,64] before, [8] now\n", "give the new one another name (--set metadata.name=NAME)")
 		if strings.Contains(errs, "spec.cluster.workers:") {
 			t.Errorf("%v: names what can change:\n%s", mode, errs)
@@ -145,30 +146,30 @@ func TestWhatALaunchedJobTrainsCannotChange(t *testing.T) {
 		t.Errorf("changed %v", now[before:])
 	}
 	code, out, errs := k.launch("--wait", "false", "--set", "spec.cluster.workers=3", "--set", "spec.cluster.ps=5")
-	want(t, code, exitDone, out+errs, "job.batch/quickstart-worker configured\n", "statefulset.apps/quickstart-ps configured\n")
+	want(t, code, app.ExitDone, out+errs, "job.batch/quickstart-worker configured\n", "statefulset.apps/quickstart-ps configured\n")
 	if n := k.server.Get("statefulsets", "quickstart-ps")["spec"].(map[string]any)["replicas"]; n != 5.0 {
 		t.Errorf("%v servers", n)
 	}
 	// Servers that hold shards do not go.
 	k.control.nodes = []*proto.NodeStatus{{Node: "quickstart-ps-0", Role: "ps", Replicas: 4}, {Node: "quickstart-ps-3", Role: "ps"}, {Node: "quickstart-ps-4", Role: "ps", Replicas: 2}}
 	code, _, errs = k.launch("--wait", "false", "--set", "spec.cluster.workers=3")
-	want(t, code, exitInput, errs, "fathom: server quickstart-ps-4 still holds 2 shards: fathom node drain quickstart-ps-4")
+	want(t, code, app.ExitInput, errs, "fathom: server quickstart-ps-4 still holds 2 shards: fathom node drain quickstart-ps-4")
 	k.control.nodes[2].Replicas = 0
 	code, out, errs = k.launch("--wait", "false", "--set", "spec.cluster.workers=3")
-	want(t, code, exitDone, out+errs, "statefulset.apps/quickstart-ps configured\n")
+	want(t, code, app.ExitDone, out+errs, "statefulset.apps/quickstart-ps configured\n")
 	// Another name is another job.
 	code, out, errs = k.launch("--wait", "false", "--set", "metadata.name=quickstart-2", "--set", "spec.train.epochs=9")
-	want(t, code, exitDone, out+errs, "statefulset.apps/quickstart-2-ps created\n")
+	want(t, code, app.ExitDone, out+errs, "statefulset.apps/quickstart-2-ps created\n")
 }
 
 func TestSuspendMakesACheckpointIfThereIsAPlace(t *testing.T) {
 	k := newKube(t)
-	if code, _, errs := k.launch("--wait", "false"); code != exitDone {
+	if code, _, errs := k.launch("--wait", "false"); code != app.ExitDone {
 		t.Fatal(errs)
 	}
 	a, _, _ := newTestApp(t, nil)
 	statusIn := func(phase proto.Phase, sets ...string) *proto.JobStatus {
-		j, err := a.loadJob(filepath.Join("..", "..", "deploy", "jobs", "quickstart.yaml"), sets)
+		j, err := a.LoadJob(filepath.Join("..", "..", "deploy", "jobs", "quickstart.yaml"), sets)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -180,24 +181,24 @@ func TestSuspendMakesACheckpointIfThereIsAPlace(t *testing.T) {
 	k.control.jobs = []*proto.JobStatus{statusIn(proto.Phase_PHASE_TRAINING, "spec.checkpoint.dir=s3://models/a?region=x")}
 	k.control.checkpointErr = status.Error(codes.Unavailable, "the store does not answer")
 	code, _, errs := k.run("suspend")
-	want(t, code, exitFailed, errs, "--no-checkpoint does without", "the store does not answer")
+	want(t, code, app.ExitFailed, errs, "--no-checkpoint does without", "the store does not answer")
 	if suspended() {
 		t.Error("suspended all the same")
 	}
 	code, out, errs := k.run("suspend", "--no-checkpoint")
-	want(t, code, exitDone, errs, "")
+	want(t, code, app.ExitDone, errs, "")
 	if out != "job quickstart is suspended; fathom resume continues\n" || !suspended() {
 		t.Errorf("without a checkpoint: %s", out)
 	}
 	k.control.checkpointErr = nil
 	code, out, errs = k.run("suspend")
-	want(t, code, exitDone, out+errs, "checkpoint /checkpoints/quickstart-00/7\njob quickstart is suspended")
+	want(t, code, app.ExitDone, out+errs, "checkpoint /checkpoints/quickstart-00/7\njob quickstart is suspended")
 	k.control.jobs = []*proto.JobStatus{statusIn(proto.Phase_PHASE_TRAINING)}
 	code, out, errs = k.run("suspend")
-	want(t, code, exitDone, out+errs, "what it trained stays on the servers' volumes\n", "job quickstart is suspended")
+	want(t, code, app.ExitDone, out+errs, "what it trained stays on the servers' volumes\n", "job quickstart is suspended")
 	k.control.jobs[0].Phase = proto.Phase_PHASE_DONE
 	code, out, errs = k.run("suspend")
-	want(t, code, exitDone, out+errs, "job quickstart is suspended")
+	want(t, code, app.ExitDone, out+errs, "job quickstart is suspended")
 	if strings.Contains(out+errs, "checkpoint") {
 		t.Errorf("a checkpoint of what is done: %s%s", out, errs)
 	}
@@ -207,103 +208,103 @@ func TestLaunchSaysWhatIsWrong(t *testing.T) {
 	k := newKube(t)
 	k.server.Deny("create statefulsets")
 	code, _, errs := k.launch()
-	want(t, code, exitInput, errs, "fathom: refused: in namespace ml you lack the permission to: create statefulsets.apps\n")
+	want(t, code, app.ExitInput, errs, "fathom: refused: in namespace ml you lack the permission to: create statefulsets.apps\n")
 	k = newKube(t)
 	k.server.Log("quickstart-ps-0", "cannot open the log\n")
 	k.server.Break("quickstart-ps-0", launchtest.Breakage{Waiting: "CrashLoopBackOff", Restarts: 3, ExitCode: 2})
 	k.server.Log("previous quickstart-ps-0", "cannot open the log\n")
 	code, _, errs = k.launch()
-	want(t, code, exitFailed, errs, "pod quickstart-ps-0: crashed 3 times", "cannot open the log")
+	want(t, code, app.ExitFailed, errs, "pod quickstart-ps-0: crashed 3 times", "cannot open the log")
 	code, _, errs = k.launch("-o", "yaml")
-	want(t, code, exitInput, errs, "-o yaml goes with --dry-run")
+	want(t, code, app.ExitInput, errs, "-o yaml goes with --dry-run")
 	// What is wrong with the flags is told also when there is no cluster.
 	code, _, errs = command(t, k.control, "launch", filepath.Join("..", "..", "deploy", "jobs", "quickstart.yaml"), "--kubeconfig", filepath.Join(t.TempDir(), "none"))
-	want(t, code, exitInput, errs, "an image is needed")
+	want(t, code, app.ExitInput, errs, "an image is needed")
 	code, _, errs = k.launch("--on", "mars")
-	want(t, code, exitInput, errs, "--on mars: want kubernetes or local")
+	want(t, code, app.ExitInput, errs, "--on mars: want kubernetes or local")
 	code, _, errs = k.run("status")
-	want(t, code, exitInput, errs, "go with --on kubernetes")
+	want(t, code, app.ExitInput, errs, "go with --on kubernetes")
 }
 
 // From servers in no pool to a pool, without a stop: a pool beside them, drain
 // them, and only then they may go.
 func TestServersMoveToAPool(t *testing.T) {
 	k := newKube(t)
-	if code, _, errs := k.launch("--wait", "ready"); code != exitDone {
+	if code, _, errs := k.launch("--wait", "ready"); code != app.ExitDone {
 		t.Fatal(errs)
 	}
 	pool := []string{"--wait", "ready", "--pool", "fast=3,memory=2,cpu=4000,storage-class=nvme,node=disk:nvme,tolerate=dedicated:fathom"}
 	code, out, errs := k.launch(append(pool, "--set", "spec.cluster.ps=6")...)
-	want(t, code, exitDone, out+errs, "statefulset.apps/quickstart-ps-fast created\n", "poddisruptionbudget.policy/quickstart-ps-fast created\n",
+	want(t, code, app.ExitDone, out+errs, "statefulset.apps/quickstart-ps-fast created\n", "poddisruptionbudget.policy/quickstart-ps-fast created\n",
 		"statefulset.apps/quickstart-ps unchanged\n", "poddisruptionbudget.policy/quickstart-ps configured\n", "ps 3/3, ps fast 3/3, worker")
 	k.control.jobs = []*proto.JobStatus{{Job: "quickstart", Phase: proto.Phase_PHASE_TRAINING}}
 	code, out, errs = k.run("status", "--on", "kubernetes")
-	want(t, code, exitDone, out+errs, "ps fast        3/3  ready\n")
+	want(t, code, app.ExitDone, out+errs, "ps fast        3/3  ready\n")
 	k.control.jobs[0].Phase = proto.Phase_PHASE_DONE
 	code, out, errs = k.run("restart", "ps")
-	want(t, code, exitDone, out+errs, "pod/quickstart-ps-0 restarted\npod/quickstart-ps-fast-2 restarted\n", "pod/quickstart-ps-fast-0 restarted\n")
+	want(t, code, app.ExitDone, out+errs, "pod/quickstart-ps-0 restarted\npod/quickstart-ps-fast-2 restarted\n", "pod/quickstart-ps-fast-0 restarted\n")
 	k.server.Log("quickstart-ps-fast-1", "ready\n")
 	code, out, errs = k.run("logs", "ps-fast/1", "--on", "kubernetes")
-	want(t, code, exitDone, out+errs, "[quickstart-ps-fast-1] ready\n")
+	want(t, code, app.ExitDone, out+errs, "[quickstart-ps-fast-1] ready\n")
 
 	node := func(name, pool string, replicas uint32) *proto.NodeStatus {
 		return &proto.NodeStatus{Node: name, Role: "ps", Pool: pool, Replicas: replicas}
 	}
 	k.control.nodes = []*proto.NodeStatus{node("quickstart-ps-0", "", 4), node("quickstart-ps-2", "", 0), node("quickstart-ps-fast-0", "fast", 0)}
 	code, _, errs = k.launch(pool...)
-	want(t, code, exitInput, errs, "fathom: server quickstart-ps-0 still holds 4 shards: fathom node drain quickstart-ps-0")
+	want(t, code, app.ExitInput, errs, "fathom: server quickstart-ps-0 still holds 4 shards: fathom node drain quickstart-ps-0")
 	if strings.Contains(errs, "ps-fast") || strings.Contains(errs, "ps-2") {
 		t.Errorf("names what may go, or stays:\n%s", errs)
 	}
 	k.control.nodes = []*proto.NodeStatus{node("quickstart-ps-0", "", 0), node("quickstart-ps-fast-0", "fast", 4)}
 	code, out, errs = k.launch(pool...)
-	want(t, code, exitDone, out+errs, "statefulset.apps/quickstart-ps pruned\n", "poddisruptionbudget.policy/quickstart-ps pruned\n", "statefulset.apps/quickstart-ps-fast unchanged\n")
+	want(t, code, app.ExitDone, out+errs, "statefulset.apps/quickstart-ps pruned\n", "poddisruptionbudget.policy/quickstart-ps pruned\n", "statefulset.apps/quickstart-ps-fast unchanged\n")
 	// And back: now the pool holds them.
 	code, _, errs = k.launch("--wait", "false")
-	want(t, code, exitInput, errs, "server quickstart-ps-fast-0 still holds 4 shards")
+	want(t, code, app.ExitInput, errs, "server quickstart-ps-fast-0 still holds 4 shards")
 	code, out, errs = k.run("delete", "quickstart", "--yes", "--purge")
-	want(t, code, exitDone, out+errs, "persistentvolumeclaim/data-quickstart-ps-0 deleted\n", "persistentvolumeclaim/data-quickstart-ps-fast-0 deleted\n")
+	want(t, code, app.ExitDone, out+errs, "persistentvolumeclaim/data-quickstart-ps-0 deleted\n", "persistentvolumeclaim/data-quickstart-ps-fast-0 deleted\n")
 }
 
 func TestCommandsReachALaunchedJob(t *testing.T) {
 	k := newKube(t)
-	if code, _, errs := k.launch("--wait", "false"); code != exitDone {
+	if code, _, errs := k.launch("--wait", "false"); code != app.ExitDone {
 		t.Fatal(errs)
 	}
 	k.control.jobs = []*proto.JobStatus{{Job: "quickstart", Phase: proto.Phase_PHASE_TRAINING, Epoch: 1, Epochs: 2}}
 	code, out, errs := k.run("status", "--on", "kubernetes")
-	want(t, code, exitDone, out+errs, "component", "ps             3/3  ready\n", "quickstart")
+	want(t, code, app.ExitDone, out+errs, "component", "ps             3/3  ready\n", "quickstart")
 	code, out, errs = k.run("status", "--on", "kubernetes", "-o", "json")
-	want(t, code, exitDone, out+errs, `"components": [`, `"job": "quickstart"`)
+	want(t, code, app.ExitDone, out+errs, `"components": [`, `"job": "quickstart"`)
 	code, out, errs = k.run("checkpoint", "create", "quickstart", "--on", "kubernetes")
-	want(t, code, exitDone, out+errs, "step 7")
+	want(t, code, app.ExitDone, out+errs, "step 7")
 	k.server.Log("quickstart-ps-1", "ready\n")
 	code, out, errs = k.run("logs", "ps/1", "--on", "kubernetes")
-	want(t, code, exitDone, out+errs, "[quickstart-ps-1] ready\n")
+	want(t, code, app.ExitDone, out+errs, "[quickstart-ps-1] ready\n")
 	code, out, errs = k.run("scale", "workers=5")
-	want(t, code, exitDone, out+errs, "job quickstart has 5 workers")
+	want(t, code, app.ExitDone, out+errs, "job quickstart has 5 workers")
 	code, out, errs = k.run("scale", "workers=5", "--on", "kubernetes")
-	want(t, code, exitDone, out+errs, "job quickstart has 5 workers")
+	want(t, code, app.ExitDone, out+errs, "job quickstart has 5 workers")
 	code, _, errs = k.run("scale", "workers=5", "--on", "local")
-	want(t, code, exitInput, errs, "--on local: fathom scale is for jobs on kubernetes")
+	want(t, code, app.ExitInput, errs, "--on local: fathom scale is for jobs on kubernetes")
 	code, _, errs = k.run("scale", "ps=5")
-	want(t, code, exitInput, errs, "ps=5: want workers=N")
+	want(t, code, app.ExitInput, errs, "ps=5: want workers=N")
 	for _, verb := range []string{"resume", "events"} {
 		code, _, errs = k.run(verb)
-		want(t, code, exitDone, errs)
+		want(t, code, app.ExitDone, errs)
 	}
 	k.control.jobs[0].Phase = proto.Phase_PHASE_DONE
 	code, out, errs = k.run("restart", "ps")
-	want(t, code, exitDone, out+errs, "pod/quickstart-ps-2 restarted\npod/quickstart-ps-1 restarted\npod/quickstart-ps-0 restarted\n")
+	want(t, code, app.ExitDone, out+errs, "pod/quickstart-ps-2 restarted\npod/quickstart-ps-1 restarted\npod/quickstart-ps-0 restarted\n")
 	code, _, errs = k.run("delete", "quickstart")
-	want(t, code, exitInput, errs, "Type the job's name to continue", "nothing was deleted")
+	want(t, code, app.ExitInput, errs, "Type the job's name to continue", "nothing was deleted")
 	code, out, errs = k.run("delete", "quickstart", "--yes", "--purge")
-	want(t, code, exitDone, out+errs, "statefulset.apps/quickstart-ps deleted\n", "persistentvolumeclaim/data-quickstart-ps-0 deleted\n")
+	want(t, code, app.ExitDone, out+errs, "statefulset.apps/quickstart-ps deleted\n", "persistentvolumeclaim/data-quickstart-ps-0 deleted\n")
 	if left := slices.Concat(k.server.Names("statefulsets"), k.server.Names("secrets"), k.server.Names("persistentvolumeclaims")); len(left) > 0 {
 		t.Errorf("left %v", left)
 	}
 	code, _, errs = k.run("status", "--on", "kubernetes")
-	want(t, code, exitInput, errs, "namespace ml has no launched job")
+	want(t, code, app.ExitInput, errs, "namespace ml has no launched job")
 }
 
 // page serves the page of a coordinator as far as port-forward needs it, with the coordinators' secret.
@@ -343,15 +344,15 @@ func (k *kube) page(t *testing.T) (address string) {
 // the cluster knows, so it is the one to forward to.
 func TestPortForwardLeadsToTheCoordinatorThatLeads(t *testing.T) {
 	k := newKube(t)
-	if code, _, errs := k.launch("--wait", "false"); code != exitDone {
+	if code, _, errs := k.launch("--wait", "false"); code != app.ExitDone {
 		t.Fatal(errs)
 	}
 	code, _, errs := k.run("port-forward", "--listen", "localhost:0")
-	want(t, code, exitFailed, errs, "no coordinator says that it leads")
+	want(t, code, app.ExitFailed, errs, "no coordinator says that it leads")
 	code, _, errs = k.run("port-forward", "ps/0", "--listen", "7070")
-	want(t, code, exitInput, errs, "--listen: address 7070: missing port")
+	want(t, code, app.ExitInput, errs, "--listen: address 7070: missing port")
 	code, _, errs = k.run("port-forward", "ps/9")
-	want(t, code, exitInput, errs, "job quickstart in namespace ml has no pod quickstart-ps-9 that runs; those that run: quickstart-coordinator-0, ")
+	want(t, code, app.ExitInput, errs, "job quickstart in namespace ml has no pod quickstart-ps-9 that runs; those that run: quickstart-coordinator-0, ")
 
 	k.control.nodes = []*proto.NodeStatus{{Node: "quickstart-ps-0", Role: "ps"}, {Node: "quickstart-coordinator-1", Role: "coordinator"}}
 	peer, err := net.Listen("tcp", "127.0.0.1:0")
@@ -365,7 +366,7 @@ func TestPortForwardLeadsToTheCoordinatorThatLeads(t *testing.T) {
 	a, out, forwardErrs := newTestApp(t, k.control)
 	ended := make(chan int)
 	go func() {
-		ended <- a.execute([]string{"port-forward", "--listen", "localhost:0", "--credentials", dir, "--kubeconfig", k.config})
+		ended <- execute(a, []string{"port-forward", "--listen", "localhost:0", "--credentials", dir, "--kubeconfig", k.config})
 	}()
 	var address string
 	for tick := time.NewTicker(5 * time.Millisecond); address == ""; {
@@ -407,8 +408,8 @@ func TestPortForwardLeadsToTheCoordinatorThatLeads(t *testing.T) {
 	if text, err := io.ReadAll(page.Body); err != nil || string(text) != "admin admin asks for /page?job=a" {
 		t.Errorf("the page: %s %q, %v", page.Status, text, err)
 	}
-	a.interrupts.raise()
-	if code := <-ended; code != exitInterrupted {
+	a.Interrupts.Raise()
+	if code := <-ended; code != app.ExitInterrupted {
 		t.Errorf("exit code %d after Ctrl-C", code)
 	}
 }
@@ -418,7 +419,7 @@ func TestCalledAsAPluginItMeansKubernetes(t *testing.T) {
 		t.Error("the name decides")
 	}
 	a, _, errs := newTestApp(t, &fakeControl{})
-	a.plugin = true
-	code := a.execute([]string{"status", "--kubeconfig", filepath.Join(t.TempDir(), "none")})
-	want(t, code, exitInput, errs.String(), "no cluster to talk to")
+	a.Plugin = true
+	code := execute(a, []string{"status", "--kubeconfig", filepath.Join(t.TempDir(), "none")})
+	want(t, code, app.ExitInput, errs.String(), "no cluster to talk to")
 }

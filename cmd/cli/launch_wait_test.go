@@ -5,13 +5,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/deploy/kube/launch"
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -22,7 +21,7 @@ import (
 func quickstartStatus(t *testing.T, phase proto.Phase) *proto.JobStatus {
 	t.Helper()
 	a, _, _ := newTestApp(t, nil)
-	j, err := a.loadJob("../../deploy/jobs/quickstart.yaml", nil)
+	j, err := a.LoadJob("../../deploy/jobs/quickstart.yaml", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,16 +38,16 @@ func TestLaunchBringsWorkersBackWhileTheJobTrains(t *testing.T) {
 	relaunch := func(wantChange string, flags ...string) {
 		t.Helper()
 		code, out, errs := k.launch(append(flags, "--wait", "false")...)
-		want(t, code, exitDone, out+errs, "job.batch/quickstart-worker "+wantChange+"\n")
+		want(t, code, app.ExitDone, out+errs, "job.batch/quickstart-worker "+wantChange+"\n")
 	}
 	relaunch("created")
 	for _, reason := range []string{"", "FailedIndexes"} {
 		k.control.jobs = []*proto.JobStatus{quickstartStatus(t, proto.Phase_PHASE_TRAINING)}
 		k.server.FinishJob("quickstart-worker", reason)
 		code, _, errs := k.run("scale", "workers=3")
-		want(t, code, exitInput, errs, "if its training has not, launch it again")
+		want(t, code, app.ExitInput, errs, "if its training has not, launch it again")
 		code, _, errs = k.run("status", "--on", "kubernetes")
-		want(t, code, exitDone, errs, "the workers' Job has ended, and job quickstart has not: fathom launch recreates it\n")
+		want(t, code, app.ExitDone, errs, "the workers' Job has ended, and job quickstart has not: fathom launch recreates it\n")
 		relaunch("replaced: its pods have ended, and the training has not")
 		relaunch("unchanged")
 		k.control.jobs[0].Phase = proto.Phase_PHASE_DONE
@@ -57,7 +56,7 @@ func TestLaunchBringsWorkersBackWhileTheJobTrains(t *testing.T) {
 	}
 	k.control.jobs, k.control.err = []*proto.JobStatus{quickstartStatus(t, proto.Phase_PHASE_DONE)}, status.Error(codes.Unavailable, "nobody leads")
 	code, out, errs := k.launch("--wait", "false")
-	want(t, code, exitDone, out+errs, "job.batch/quickstart-worker unchanged\n", "no coordinator could be asked whether its training has: nobody leads")
+	want(t, code, app.ExitDone, out+errs, "job.batch/quickstart-worker unchanged\n", "no coordinator could be asked whether its training has: nobody leads")
 	k.control.err = nil
 	relaunch("replaced: its pods cannot be changed in place", "--standing") // it has other arguments
 	k.server.FinishJob("quickstart-worker", "")
@@ -99,15 +98,15 @@ func TestLaunchWaitsForACoordinatorThatLeads(t *testing.T) {
 	k := newKube(t)
 	launchWith := func(c control.API, flags ...string) (code int, out, errs string) {
 		a, stdout, stderr := newTestApp(t, k.control)
-		a.dial = func([]string, *identity.Source, ...grpc.DialOption) (control.API, error) { return c, nil }
-		code = a.execute(append([]string{"launch", "../../deploy/jobs/quickstart.yaml", "--image", "registry.example/fathom:v1", "--kubeconfig", k.config}, flags...))
+		a.Dial = func([]string, *identity.Source, ...grpc.DialOption) (control.API, error) { return c, nil }
+		code = execute(a, append([]string{"launch", "../../deploy/jobs/quickstart.yaml", "--image", "registry.example/fathom:v1", "--kubeconfig", k.config}, flags...))
 		return code, stdout.String(), stderr.String()
 	}
 	done := quickstartStatus(t, proto.Phase_PHASE_DONE)
 	k.control.jobs, k.control.watched = []*proto.JobStatus{done}, []*proto.JobStatus{done}
 	code, out, errs := launchWith(&leaderless{fakeControl: k.control, calls: 2})
-	want(t, code, exitDone, out, done.GetModelHash())
-	want(t, code, exitDone, errs, "no progress is shown until a coordinator leads: ")
+	want(t, code, app.ExitDone, out, done.GetModelHash())
+	want(t, code, app.ExitDone, errs, "no progress is shown until a coordinator leads: ")
 	if n := strings.Count(errs, "no progress is shown"); n != 1 {
 		t.Errorf("said %d times:\n%s", n, errs)
 	}
@@ -118,7 +117,7 @@ func TestLaunchWaitsForACoordinatorThatLeads(t *testing.T) {
 		timeout = flags[len(flags)-1]
 		return launchWith(&leaderless{fakeControl: k.control, calls: 1 << 30}, flags...)
 	})
-	want(t, code, exitFailed, errs, "fathom: the workers of job quickstart have ended, and no coordinator has reported a result for "+timeout)
+	want(t, code, app.ExitFailed, errs, "fathom: the workers of job quickstart have ended, and no coordinator has reported a result for "+timeout)
 	if strings.Contains(out, done.GetModelHash()) {
 		t.Errorf("a result from nobody:\n%s", out)
 	}
@@ -130,14 +129,14 @@ func TestLaunchWaitsForACoordinatorThatLeads(t *testing.T) {
 func TestWatchersHearThatAJobWasDeleted(t *testing.T) {
 	for _, command := range [][]string{nil, {"watch", "--on", "kubernetes"}} {
 		k := newKube(t)
-		if code, _, errs := k.launch("--wait", "false"); code != exitDone {
+		if code, _, errs := k.launch("--wait", "false"); code != app.ExitDone {
 			t.Fatal(errs)
 		}
 		s := quickstartStatus(t, proto.Phase_PHASE_TRAINING)
 		k.control.jobs, k.control.watched, k.control.wait = []*proto.JobStatus{s}, []*proto.JobStatus{s}, true
 		k.control.told = func() {
 			a, _, errs := newTestApp(t, &fakeControl{})
-			if code := a.execute([]string{"delete", "quickstart", "--yes", "--kubeconfig", k.config}); code != exitDone {
+			if code := execute(a, []string{"delete", "quickstart", "--yes", "--kubeconfig", k.config}); code != app.ExitDone {
 				t.Errorf("delete: %s", errs)
 			}
 		}
@@ -146,46 +145,29 @@ func TestWatchersHearThatAJobWasDeleted(t *testing.T) {
 			watch = func() (int, string, string) { return k.run(command...) }
 		}
 		code, _, errs := watch()
-		want(t, code, exitFailed, errs, "fathom: job quickstart was deleted from namespace ml\n")
+		want(t, code, app.ExitFailed, errs, "fathom: job quickstart was deleted from namespace ml\n")
 		if strings.Contains(errs, "canceled") {
 			t.Errorf("%v: %s", command, errs)
 		}
 	}
 }
 
-// Why an image cannot be pulled is long; it is told once, though other pods change.
-func TestPodLinesTellAReasonOnce(t *testing.T) {
-	var out lockedBuffer
-	table := newPodTable(&out, func() time.Time { return jobtest.Start })
-	const long = `rpc error: failed to pull "registry.example/fathom:v1"`
-	for ready, reason := range []string{"ErrImagePull", "ErrImagePull", "ImagePullBackOff"} {
-		for range 2 {
-			table.show(launch.State{Components: []launch.Component{{Name: "etcd", Want: 3, Ready: ready, Text: "starting"}, {Name: "ps", Want: 3, Text: "small-ps-0: " + reason + ": " + long}}})
-		}
-	}
-	wantLines := "03:04:05 etcd 0/3, ps 0/3 small-ps-0: ErrImagePull: " + long + "\n" +
-		"03:04:05 etcd 1/3, ps 0/3 small-ps-0: ErrImagePull\n03:04:05 etcd 2/3, ps 0/3 small-ps-0: ImagePullBackOff\n"
-	if out.String() != wantLines {
-		t.Errorf("got\n%swant\n%s", out.String(), wantLines)
-	}
-}
-
 // What names a namespace or a secret is a word of the script, not a part of it.
 func TestTheScriptForSecretsRunsNothingElse(t *testing.T) {
 	code, out, errs := command(t, nil, "manifest", "../../deploy/jobs/quickstart.yaml", "--image", "registry.example/fathom:v1", "--secrets", "-n", "$(touch x)", "--secret", "ps=a\nrm b")
-	want(t, code, exitDone, out+errs, " -n '$(touch x)' ", `# secret a\nrm b exists`, " --host '*.quickstart-coordinator.$(touch x).svc'")
+	want(t, code, app.ExitDone, out+errs, " -n '$(touch x)' ", `# secret a\nrm b exists`, " --host '*.quickstart-coordinator.$(touch x).svc'")
 }
 
 func TestLaunchSubmitsAFailedJobAgainUnlessItsInputIsAtFault(t *testing.T) {
 	k := newKube(t)
 	code, out, _ := k.launch("--wait", "false")
-	want(t, code, exitDone, out, "created")
+	want(t, code, app.ExitDone, out, "created")
 	k.server.FinishJob("quickstart-worker", "PodFailurePolicy")
 	for _, input := range []bool{true, false} {
 		k.control.jobs = []*proto.JobStatus{quickstartStatus(t, proto.Phase_PHASE_FAILED)}
 		k.control.jobs[0].ErrorIsInput = input
 		code, out, errs := k.launch("--wait", "false")
-		if code != exitDone || strings.Contains(errs, "is submitted again") == input || strings.Contains(out, "quickstart-worker replaced") == input {
+		if code != app.ExitDone || strings.Contains(errs, "is submitted again") == input || strings.Contains(out, "quickstart-worker replaced") == input {
 			t.Errorf("input at fault %t: exit %d\n%s%s", input, code, out, errs)
 		}
 	}

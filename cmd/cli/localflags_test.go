@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 )
 
 // TestNoFlagMakesAFolderOfAURL: the commands that cannot write to a bucket say so.
@@ -16,7 +18,7 @@ func TestNoFlagMakesAFolderOfAURL(t *testing.T) {
 		"coordinator --name c --embedded-etcd",
 	} {
 		code, _, errs := command(t, &fakeControl{}, append(strings.Fields(line), "s3://bucket/x?region=r")...)
-		want(t, code, exitInput, errs, "needs a path of this machine here, not a URL")
+		want(t, code, app.ExitInput, errs, "needs a path of this machine here, not a URL")
 	}
 	if made, err := os.ReadDir("."); err != nil || len(made) > 0 {
 		t.Errorf("made %v, %v", made, err)

@@ -3,100 +3,75 @@ package cli
 import (
 	"context"
 	"errors"
-	"io"
 	"os"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/cmd/cli/internal/cluster"
+	"github.com/fathom-train/fathom/cmd/cli/internal/kubernetes"
+	"github.com/fathom-train/fathom/cmd/cli/internal/models"
+	"github.com/fathom-train/fathom/cmd/cli/internal/processes"
 	"github.com/fathom-train/fathom/cmd/internal/show/runs"
 	"github.com/fathom-train/fathom/cmd/internal/train"
-	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/proto/control"
-	"github.com/fathom-train/fathom/proto/identity"
-	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
+// WorkerHold is nil, except in the processes of end-to-end tests. It becomes the Hold of the worker's Config.
+var WorkerHold func(ctx context.Context, step uint64) error
+
 // Main runs the command line and exits.
 func Main() {
-	beginCollecting()
-	endWithParent()
+	processes.BeginCollecting()
+	processes.EndWithParent()
 	cobra.EnableCommandSorting = false // the order of newRoot is that of use
-	interrupts, stop := watchInterrupts()
-	a := &app{
-		in: os.Stdin, out: os.Stdout, err: os.Stderr,
-		interrupts:    interrupts,
-		dial:          dialControl,
-		startCluster:  train.StartLocal,
-		exportServers: trained.FromServers,
-		runsDir:       runs.Dir,
-		now:           time.Now,
-		plugin:        isPlugin(os.Args[0]),
+	interrupts, stop := app.WatchInterrupts()
+	a := &app.App{
+		In: os.Stdin, Out: os.Stdout, Err: os.Stderr,
+		Interrupts:    interrupts,
+		Dial:          app.DialControl,
+		StartCluster:  train.StartLocal,
+		ExportServers: trained.FromServers,
+		RunsDir:       runs.Dir,
+		Now:           time.Now,
+		Plugin:        isPlugin(os.Args[0]),
 	}
-	code := a.execute(os.Args[1:])
+	code := execute(a, os.Args[1:])
 	stop()
 	os.Exit(code)
 }
 
-// app is what all commands share; tests replace its parts.
-type app struct {
-	in         io.Reader
-	out, err   io.Writer
-	interrupts *interrupts
-	// dial connects to coordinators; a nil identity means plain text.
-	dial func(addrs []string, self *identity.Source, options ...grpc.DialOption) (control.API, error)
-	// startCluster starts the processes of a job on this machine, with their
-	// files in dir; restarted is told whenever one died and was started again.
-	startCluster func(ctx context.Context, j *job.Job, dir string, o train.Options, restarted func(process string, times int)) (train.Cluster, error)
-	// exportServers writes the model of a job that is done to a directory.
-	exportServers func(ctx context.Context, c control.API, self *identity.Source, s *proto.JobStatus, dir string, told func(share float64)) (*artifact.Manifest, error)
-	// runsDir is where runs are kept.
-	runsDir func() (string, error)
-	now     func() time.Time
-	// plugin: called as kubectl fathom, so that Kubernetes is meant.
-	plugin bool
-	// args is the command line.
-	args []string
-	// outputFlag is the flag -o of the command that is running, or nil if it has none.
-	outputFlag *pflag.Flag
-	// looking is the context in which the command looks at its data, or nil for that of interrupts.
-	looking context.Context
-	// resident is nil except in fathom resident.
-	resident *resident
-}
-
 // execute runs one command line and returns the process's exit code.
-func (a *app) execute(args []string) int {
+func execute(a *app.App, args []string) int {
 	if err := setDataCache(); err != nil {
-		tellError(a.err, err)
-		return exitCode(err)
+		app.TellError(a.Err, err)
+		return app.ExitCode(err)
 	}
-	root, started := a.newRoot()
+	root, started := newRoot(a)
 	root.SetArgs(args)
-	a.args = args
-	ctx := a.interrupts.ctx
+	a.Args = args
+	ctx := a.Interrupts.Ctx
 	cmd, err := root.ExecuteContextC(ctx)
 	switch {
 	case err == nil:
 	case !*started:
-		err = usageError{err, cmd.UseLine()} // nothing ran: cobra refused the command line
-	case ctx.Err() != nil && (errors.Is(err, context.Canceled) || rpcStatus(err).Code() == codes.Canceled):
-		err = errInterrupted
+		err = app.WithUsage(err, cmd.UseLine()) // nothing ran: cobra refused the command line
+	case ctx.Err() != nil && (errors.Is(err, context.Canceled) || app.RPCStatus(err).Code() == codes.Canceled):
+		err = app.ErrInterrupted
 	}
-	tellError(a.err, err)
-	return exitCode(err)
+	app.TellError(a.Err, err)
+	return app.ExitCode(err)
 }
 
 // newRoot builds the command tree. started tells, after execution, whether a
 // command began its work, that is whether the command line was accepted.
-func (a *app) newRoot() (root *cobra.Command, started *bool) {
-	root = parentOf(&cobra.Command{
+func newRoot(a *app.App) (root *cobra.Command, started *bool) {
+	root = app.ParentOf(&cobra.Command{
 		Use:   "fathom",
 		Short: "Train and serve recommender and click-through-rate models",
 		Long: `fathom trains and serves recommender and click-through-rate (CTR) models. It keeps
@@ -108,33 +83,26 @@ fathom init train.csv, or fathom init --example quickstart.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	})
-	if a.plugin {
+	if a.Plugin {
 		root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: "kubectl fathom"}
 	}
-	root.SetIn(a.in)
-	root.SetOut(a.out)
-	root.SetErr(a.err)
-	addGroup(root, "use", "Train and use models:", a.newInit(), a.newRun(), a.newEvaluate(), a.newPredict(), a.newRecommend(), a.newServe(), a.newTune(), a.newExport())
-	addGroup(root, "inspect", "Inspect jobs, data and models:", a.newRuns(), a.newJob(), a.newData(), a.newDiagnose(), a.newSearch(), a.newEmbed(), a.newStore())
-	addGroup(root, "kubernetes", "On Kubernetes:", a.newLaunch(), a.newScale(), a.newSuspend(), a.newResume(), a.newRestart(), a.newRecover(), a.newEvents(), a.newPortForward(), a.newDelete(), a.newManifest(), a.newOperator())
+	root.SetIn(a.In)
+	root.SetOut(a.Out)
+	root.SetErr(a.Err)
+	addGroup(root, "use", "Train and use models:", newInit(a), newRun(a), models.NewEvaluate(a), models.NewPredict(a), models.NewRecommend(a), processes.NewServe(a), newTune(a), models.NewExport(a))
+	addGroup(root, "inspect", "Inspect jobs, data and models:", newRuns(a), newJob(a), models.NewData(a), models.NewDiagnose(a), models.NewSearch(a), models.NewEmbed(a), models.NewStore(a))
+	addGroup(root, "kubernetes", "On Kubernetes:", kubernetes.NewLaunch(a, launchLocal), kubernetes.NewScale(a), kubernetes.NewSuspend(a), kubernetes.NewResume(a), kubernetes.NewRestart(a), kubernetes.NewRecover(a), kubernetes.NewEvents(a), kubernetes.NewPortForward(a), kubernetes.NewDelete(a), kubernetes.NewManifest(a), kubernetes.NewOperator(a))
 	addGroup(root, "control", "Control a running cluster:",
-		a.newSubmit(), a.newList(), a.newStatus(), a.newWatch(), a.newPage(), a.newLogs(), a.newCancel(), a.newCheckpoint(), a.newReshard(), a.newHash(), a.newDiff(), a.newNodes(), a.newNode(), a.newFollow())
-	addGroup(root, "process", "Run the processes of a cluster:", a.newEtcd(), a.newCoordinator(), a.newPS(), a.newWorker(), a.newCerts())
-	addGroup(root, "other", "Other commands:", a.newBench(), a.newChaos(), a.newVersion(), a.newResident())
+		cluster.NewSubmit(a), cluster.NewList(a), cluster.NewStatus(a), cluster.NewWatch(a), cluster.NewPage(a), cluster.NewLogs(a), cluster.NewCancel(a), cluster.NewCheckpoint(a), cluster.NewReshard(a), cluster.NewHash(a), cluster.NewDiff(a), cluster.NewNodes(a), cluster.NewNode(a), cluster.NewFollow(a))
+	addGroup(root, "process", "Run the processes of a cluster:", processes.NewEtcd(a), processes.NewCoordinator(a), processes.NewPS(a), processes.NewWorker(a, WorkerHold), processes.NewCerts(a))
+	addGroup(root, "other", "Other commands:", newBench(a), newChaos(a), newVersion(a), models.NewResident(a))
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
 	groupFlags(root)
 
 	started = new(bool)
-	a.markStarted(root, started)
+	markStarted(a, root, started)
 	return root, started
-}
-
-// parentOf completes a command that only has subcommands, and by itself prints its help.
-func parentOf(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
-	cmd.Args, cmd.RunE = cobra.NoArgs, func(*cobra.Command, []string) error { return cmd.Help() }
-	cmd.AddCommand(subcommands...)
-	return cmd
 }
 
 func addGroup(root *cobra.Command, id, title string, cmds ...*cobra.Command) {
@@ -146,30 +114,30 @@ func addGroup(root *cobra.Command, id, title string, cmds ...*cobra.Command) {
 }
 
 // markStarted wraps every command's work so that it notes that it began, and checks the paths in its flags.
-func (a *app) markStarted(c *cobra.Command, started *bool) {
+func markStarted(a *app.App, c *cobra.Command, started *bool) {
 	if work := c.RunE; work != nil {
 		c.RunE = func(cmd *cobra.Command, args []string) error {
 			*started = true
-			a.outputFlag = cmd.Flag("output")
-			a.interrupts.patient.Store(c.GroupID == "process" || c.GroupID == "kubernetes" || c.Name() == "serve")
-			if err := a.warnOfRepeats(cmd); err != nil {
+			a.OutputFlag = cmd.Flag("output")
+			a.Interrupts.Patient.Store(c.GroupID == "process" || c.GroupID == "kubernetes" || c.Name() == "serve")
+			if err := a.WarnOfRepeats(cmd); err != nil {
 				return err
 			}
-			if err := refuseURLs(cmd); err != nil {
+			if err := app.RefuseURLs(cmd); err != nil {
 				return err
 			}
-			if err := spellOutSets(cmd); err != nil {
+			if err := app.SpellOutSets(cmd); err != nil {
 				return err
 			}
 			if group := topOf(cmd).GroupID; (group == "use" || group == "inspect") && c.Name() != "serve" {
-				a.looking = dataset.HoldVersions(cmd.Context())
-				cmd.SetContext(a.looking)
+				a.Looking = dataset.HoldVersions(cmd.Context())
+				cmd.SetContext(a.Looking)
 			}
 			return work(cmd, args)
 		}
 	}
 	for _, sub := range c.Commands() {
-		a.markStarted(sub, started)
+		markStarted(a, sub, started)
 	}
 }
 
@@ -179,4 +147,9 @@ func topOf(cmd *cobra.Command) *cobra.Command {
 		cmd = cmd.Parent()
 	}
 	return cmd
+}
+
+// isPlugin reports whether the program was called as kubectl fathom.
+func isPlugin(program string) bool {
+	return strings.TrimSuffix(filepath.Base(program), ".exe") == "kubectl-fathom"
 }

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
-	"github.com/fathom-train/fathom/proto"
 	"io"
 	"math/rand/v2"
 	"net/http"
@@ -12,6 +11,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/proto"
 )
 
 // runningProcess is a node command that runs within the test.
@@ -25,10 +27,10 @@ func startProcess(t *testing.T, args ...string) *runningProcess {
 	t.Helper()
 	a, _, errs := newTestApp(t, nil)
 	r, w := io.Pipe()
-	a.out = w
+	a.Out = w
 	ended := make(chan int, 1)
 	go func() {
-		ended <- a.execute(args)
+		ended <- execute(a, args)
 		w.Close()
 	}()
 	line, err := bufio.NewReader(r).ReadString('\n')
@@ -46,7 +48,7 @@ func startProcess(t *testing.T, args ...string) *runningProcess {
 			return 0
 		}
 		stopped = true
-		a.interrupts.raise()
+		a.Interrupts.Raise()
 		return <-ended
 	}
 	t.Cleanup(func() {
@@ -69,11 +71,15 @@ func TestServersAndWorkersJoinACoordinator(t *testing.T) {
 	defer tick.Stop()
 	for {
 		a, out, errs := newTestApp(t, nil)
-		a.dial = dialControl
-		if code := a.execute([]string{"nodes", "--coordinator", address, "--insecure", "-o", "json"}); code != 0 {
+		a.Dial = app.DialControl
+		if code := execute(a, []string{"nodes", "--coordinator", address, "--insecure", "-o", "json"}); code != 0 {
 			t.Fatalf("nodes: %d %s", code, errs.String())
 		}
-		var nodes []nodeJSON
+		var nodes []struct {
+			Node           string
+			Alive          bool
+			MetricsAddress string `json:"metrics_address"`
+		}
 		if err := json.Unmarshal([]byte(out.String()), &nodes); err != nil {
 			t.Fatal(err)
 		}

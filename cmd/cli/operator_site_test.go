@@ -25,6 +25,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -141,15 +142,15 @@ func (s *operatorSite) start(more ...string) {
 	args := strings.Fields(s.run(`kubectl get deployment fathom-operator -o jsonpath={..args[*]}`))
 	args = append(args, more...)
 	a, _, log := newTestApp(s.t, nil)
-	a.dial = func([]string, *identity.Source, ...grpc.DialOption) (control.API, error) { return s, nil }
-	a.now = func() time.Time { return time.Now().Add(time.Duration(s.skipped.Load())) }
+	a.Dial = func([]string, *identity.Source, ...grpc.DialOption) (control.API, error) { return s, nil }
+	a.Now = func() time.Time { return time.Now().Add(time.Duration(s.skipped.Load())) }
 	ended := make(chan int, 1)
 	go func() {
-		ended <- a.execute(append(args, "--health=", "--metrics=", "-n", s.namespace, "--kubeconfig", filepath.Join(s.dir, "operator")))
+		ended <- execute(a, append(args, "--health=", "--metrics=", "-n", s.namespace, "--kubeconfig", filepath.Join(s.dir, "operator")))
 	}()
 	s.stop = sync.OnceFunc(func() {
-		a.interrupts.raise()
-		if code := <-ended; code != exitDone || s.t.Failed() || strings.Contains(log.String(), "cannot create resource") {
+		a.Interrupts.Raise()
+		if code := <-ended; code != app.ExitDone || s.t.Failed() || strings.Contains(log.String(), "cannot create resource") {
 			s.t.Errorf("the operator has ended with code %d:\n%s", code, log)
 		}
 	})

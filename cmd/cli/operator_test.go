@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/deploy/kube/launch"
 	"github.com/fathom-train/fathom/deploy/kube/scale"
 	"github.com/fathom-train/fathom/proto"
@@ -124,7 +125,7 @@ func publishesAndCleansUp(s *operatorSite) {
 	before := s.run(versions)
 	s.stop()
 	s.run(`kubectl get secret clicks-ca -o 'jsonpath={.data.ca\.key}' | base64 -d > ca.key; kubectl get secret clicks-ca -o 'jsonpath={.data.ca\.crt}' | base64 -d > ca.crt`)
-	if code, _, errs := command(s.t, nil, "certs", "issue", "admin", "admin", "--ca", s.dir, "--life", "1s", "--out", filepath.Join(s.dir, "old")); code != exitDone {
+	if code, _, errs := command(s.t, nil, "certs", "issue", "admin", "admin", "--ca", s.dir, "--life", "1s", "--out", filepath.Join(s.dir, "old")); code != app.ExitDone {
 		s.t.Fatal(errs)
 	}
 	s.run(`kubectl patch secret clicks-admin-tls -p "data: {tls.crt: $(base64 -w0 old/tls.crt)}"; helm upgrade fathom $DEPLOY/chart -n $NS --reuse-values --set image=fathom:v2`)
@@ -187,7 +188,7 @@ func refusesWithoutHarm(s *operatorSite) {
 		s.wait("Accepted=false", want, `"phase":"Training"`)
 	}
 	for _, line := range []string{"delete clicks --yes", "scale workers=9", "launch " + s.write("job.yaml", clicksResource) + " --image fathom:v2 --rows 9"} {
-		s.fathom(exitInput, line+" --kubeconfig "+s.admin, `the operator manages job clicks`)
+		s.fathom(app.ExitInput, line+" --kubeconfig "+s.admin, `the operator manages job clicks`)
 	}
 	s.run(versions, before)
 	// The accepted job is still looked after.
@@ -298,7 +299,7 @@ func recoversIfAllowed(s *operatorSite) {
 
 func adoptsAFollower(s *operatorSite) {
 	file := s.write("job.yaml", clicksResource+"  launch: {follow: true, publish: 's3://models', rows: 1000}")
-	s.fathom(exitDone, "launch "+file+" --image fathom:v0 --wait false --kubeconfig "+s.admin)
+	s.fathom(app.ExitDone, "launch "+file+" --image fathom:v0 --wait false --kubeconfig "+s.admin)
 	s.run(`kubectl apply -f job.yaml`)
 	s.wait("Ready", `"phase":"Following"`, `"model":"s3://models/000002"`)
 	s.run(images, `^(fathom:v1 ?){4}$`)
@@ -312,21 +313,21 @@ func adoptsAFollower(s *operatorSite) {
 	}
 	s.run(`kubectl delete trainingjob clicks --cascade=orphan`)
 	s.run(versions, before)
-	s.fathom(exitDone, "delete clicks --yes --purge --kubeconfig "+s.admin)
+	s.fathom(app.ExitDone, "delete clicks --yes --purge --kubeconfig "+s.admin)
 	s.await(allOfClicks, `No resources found`)
 }
 
 func repeatsAManifest(s *operatorSite) {
 	apply := func(flags string) {
 		s.t.Helper()
-		s.run(`kubectl apply --server-side -f ` + s.write("objects.yaml", s.fathom(exitDone, "manifest "+s.write("job.yaml", clicksResource)+" --rows 9 --publish s3://models "+flags)))
+		s.run(`kubectl apply --server-side -f ` + s.write("objects.yaml", s.fathom(app.ExitDone, "manifest "+s.write("job.yaml", clicksResource)+" --rows 9 --publish s3://models "+flags)))
 	}
 	apply("--follow --image fathom:v1")
 	s.run(`kubectl patch $(kubectl get jobs -o name) --field-manager fathom-coordinator -p 'spec: {parallelism: 0}'`)
 	before := s.run(versions)
 	apply("--follow --image fathom:v1")
 	s.run(versions, before)
-	s.fathom(exitDone, "scale workers=3 --kubeconfig "+s.admin)
+	s.fathom(app.ExitDone, "scale workers=3 --kubeconfig "+s.admin)
 	s.run(`kubectl get jobs`, `0/3`)
 	old := strings.TrimSpace(s.run(`kubectl get jobs -o jsonpath={.items[0].metadata.name}`))
 	apply("--follow --image fathom:v2")

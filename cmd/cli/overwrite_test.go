@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/report"
@@ -54,9 +55,9 @@ func TestAnOutputReplacesNoInput(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer stdin.Close()
-			a.in = stdin
+			a.In = stdin
 		}
-		code := a.execute(append(strings.Fields(line), "--model", model, "--root", work, "--out", out))
+		code := execute(a, append(strings.Fields(line), "--model", model, "--root", work, "--out", out))
 		if code != want || want != 0 && !strings.Contains(errs.String(), "name another file") {
 			t.Errorf("%s --out %s: code %d, errors %q", line, out, code, errs)
 		}
@@ -73,9 +74,9 @@ func TestAnOutputReplacesNoInput(t *testing.T) {
 		"evaluate --data days",
 		"embed --field user --data days",
 	} {
-		run(line, input, exitInput)
+		run(line, input, app.ExitInput)
 	}
-	run("predict --data days", filepath.Join(model, artifact.ManifestName), exitInput)
+	run("predict --data days", filepath.Join(model, artifact.ManifestName), app.ExitInput)
 	for range 2 { // an earlier output may be replaced
 		run("predict --data days", filepath.Join(model, "scores.csv"), 0)
 	}
@@ -85,12 +86,12 @@ func TestAPageReplacesOnlyAPage(t *testing.T) {
 	t.Parallel()
 	path, page := filepath.Join(t.TempDir(), "runs.html"), &report.Page{Title: "Runs"}
 	for range 2 {
-		if err := writePage(page, path); err != nil {
+		if err := app.WritePage(page, path); err != nil {
 			t.Fatal(err)
 		}
 	}
 	intact := plant(t, path, "<title>My marathons</title>")
-	if err := writePage(page, path); exitCode(err) != exitInput {
+	if err := app.WritePage(page, path); app.ExitCode(err) != app.ExitInput {
 		t.Errorf("the error is %v", err)
 	}
 	intact()
@@ -101,7 +102,7 @@ func TestARunDeletesOnlyItsClustersData(t *testing.T) {
 	dir := t.TempDir()
 	plant(t, filepath.Join(dir, train.JobFile), jobtest.Spec)
 	intact := plant(t, filepath.Join(dir, train.DataDir, "days", "1.csv"), "label\n1\n")
-	if code, _, errs := command(t, nil, "run", "--resume", "--workdir", dir); code != exitInput {
+	if code, _, errs := command(t, nil, "run", "--resume", "--workdir", dir); code != app.ExitInput {
 		t.Errorf("a user's folder is taken for the servers' logs: code %d, errors %q", code, errs)
 	}
 	log := filepath.Join(dir, train.DataDir, "ps-0", "log")
@@ -120,7 +121,7 @@ func TestCommandsRefuseForeignFilesWithFamiliarNames(t *testing.T) {
 	for file, line := range map[string]string{"manifest.json": "checkpoint delete", "ca.crt": "certs create --ca"} {
 		dir := t.TempDir()
 		intact := plant(t, filepath.Join(dir, file), "{}")
-		if code, _, errs := command(t, nil, append(strings.Fields(line), dir)...); code != exitInput || !strings.Contains(errs, dir) {
+		if code, _, errs := command(t, nil, append(strings.Fields(line), dir)...); code != app.ExitInput || !strings.Contains(errs, dir) {
 			t.Errorf("%s: code %d, errors %q", line, code, errs)
 		}
 		intact()

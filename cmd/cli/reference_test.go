@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 )
 
 const referenceIntro = `# Command-line reference
@@ -22,7 +24,7 @@ If you are new to fathom, start with the [tutorial](tutorial.md). The settings o
 // docs/cli.md is what the commands say about themselves; go test ./cmd/cli -run Reference -update rewrites it.
 func TestReferenceOfTheCommandsIsCurrent(t *testing.T) {
 	t.Parallel()
-	root, _ := new(app).newRoot()
+	root, _ := newRoot(new(app.App))
 	var page strings.Builder
 	page.WriteString(referenceIntro)
 	var commands []*cobra.Command

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -24,13 +25,13 @@ func TestReshardTellsWhatCameOfIt(t *testing.T) {
 		code    int
 		want    string
 	}{
-		{status(proto.Phase_PHASE_TRAINING, done), "--wait", exitDone, "job a has changed from 4 to 8 shards at step 17\n"},
-		{status(proto.Phase_PHASE_TRAINING, done), "-ojson", exitDone, `"step": 17`},
-		{status(proto.Phase_PHASE_TRAINING, done), "--wait=false", exitDone, "job a will change from 4 to 8 shards\n"},
-		{status(proto.Phase_PHASE_TRAINING, done), "--shards=0", exitInput, "want 1 to 1024"},
-		{status(proto.Phase_PHASE_TRAINING, done), "--shards=9", exitFailed, "no longer to have 9 shards"},
-		{status(proto.Phase_PHASE_DONE, &proto.Resharding{To: 8}), "--wait", exitFailed, "has ended before it was resharded"},
-		{status(proto.Phase_PHASE_TRAINING, &proto.Resharding{State: proto.Resharding_STATE_FAILED, To: 8, Error: "no room"}), "--wait", exitFailed, "keeps its 4 shards and does not change to 8: no room"},
+		{status(proto.Phase_PHASE_TRAINING, done), "--wait", app.ExitDone, "job a has changed from 4 to 8 shards at step 17\n"},
+		{status(proto.Phase_PHASE_TRAINING, done), "-ojson", app.ExitDone, `"step": 17`},
+		{status(proto.Phase_PHASE_TRAINING, done), "--wait=false", app.ExitDone, "job a will change from 4 to 8 shards\n"},
+		{status(proto.Phase_PHASE_TRAINING, done), "--shards=0", app.ExitInput, "want 1 to 1024"},
+		{status(proto.Phase_PHASE_TRAINING, done), "--shards=9", app.ExitFailed, "no longer to have 9 shards"},
+		{status(proto.Phase_PHASE_DONE, &proto.Resharding{To: 8}), "--wait", app.ExitFailed, "has ended before it was resharded"},
+		{status(proto.Phase_PHASE_TRAINING, &proto.Resharding{State: proto.Resharding_STATE_FAILED, To: 8, Error: "no room"}), "--wait", app.ExitFailed, "keeps its 4 shards and does not change to 8: no room"},
 	} {
 		code, out, errs := command(t, c.control, "reshard", "--coordinator", "127.0.0.1:1", "--insecure", "--shards", "8", c.flag)
 		want(t, code, c.code, out+errs, c.want)
@@ -40,5 +41,5 @@ func TestReshardTellsWhatCameOfIt(t *testing.T) {
 	k.control = status(proto.Phase_PHASE_TRAINING, done)
 	k.launch("--wait", "false")
 	code, out, errs := k.run("reshard", "--on", "kubernetes", "--shards", "8")
-	want(t, code, exitDone, out+errs, "has changed from 4 to 8 shards")
+	want(t, code, app.ExitDone, out+errs, "has changed from 4 to 8 shards")
 }

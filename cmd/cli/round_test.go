@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/budget/quantize"
 	"github.com/fathom-train/fathom/worker/trained"
@@ -26,7 +27,7 @@ func TestATrainedModelIsRounded(t *testing.T) {
 	}
 	out := filepath.Join(t.TempDir(), "small")
 	code, _, errs := command(t, nil, "export", "--model", model, "--precision", "int8", "--precision", "c1=int4", "--out", out)
-	if code != exitDone {
+	if code != app.ExitDone {
 		t.Fatal(errs)
 	}
 	m, err := artifact.ReadManifest(out)
@@ -60,8 +61,8 @@ func TestATrainedModelIsRounded(t *testing.T) {
 		"--precision int4 --checkpoint " + out: "give one of a job, --checkpoint and --model",
 	} {
 		args := append([]string{"export", "--model", model, "--out", filepath.Join(t.TempDir(), "x")}, strings.Fields(args)...)
-		if code, _, errs := command(t, nil, args...); code != exitInput || !strings.Contains(errs, want) {
-			t.Errorf("%v: exit %d, want %d: %s", args, code, exitInput, errs)
+		if code, _, errs := command(t, nil, args...); code != app.ExitInput || !strings.Contains(errs, want) {
+			t.Errorf("%v: exit %d, want %d: %s", args, code, app.ExitInput, errs)
 		}
 	}
 }
@@ -77,7 +78,7 @@ func TestABudgetChoosesTheForms(t *testing.T) {
 			out := filepath.Join(t.TempDir(), "small")
 			code, text, errs := command(t, nil, "export", "--model", model, "--budget", fmt.Sprint(percent, "%"), "--split", "train", "--out", out, "-o", "json")
 			var got struct{ Rounding quantize.Bits }
-			if err := json.Unmarshal([]byte(text), &got); code != exitDone || err != nil {
+			if err := json.Unmarshal([]byte(text), &got); code != app.ExitDone || err != nil {
 				t.Fatal(errs, err)
 			}
 			bytes, scales := embeddingBytes(t, out)

@@ -12,6 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/cmd/cli/internal/cluster"
+	"github.com/fathom-train/fathom/cmd/cli/internal/processes"
 	"github.com/fathom-train/fathom/cmd/internal/process"
 	"github.com/fathom-train/fathom/cmd/internal/show/live"
 	"github.com/fathom-train/fathom/cmd/internal/show/profile"
@@ -33,7 +36,7 @@ import (
 
 // runFlags are the flags of fathom run.
 type runFlags struct {
-	job      jobFlags
+	job      app.JobFlags
 	workdir  string
 	keep     bool
 	profile  string
@@ -53,19 +56,19 @@ type runFlags struct {
 	compare bool
 	// noExport leaves the trained model on the servers.
 	noExport bool
-	page     pageAddress
+	page     cluster.PageAddress
 	// tensorboard is where event files go; empty: nowhere.
 	tensorboard string
 	serve       string
-	output      output
-	log         logLevel
+	output      app.Output
+	log         app.LogLevel
 	// verbose prints the whole result, and more about the cluster.
 	verbose bool
 	// insist says that --workers was given.
 	insist bool
 }
 
-func (a *app) newRun() *cobra.Command {
+func newRun(a *app.App) *cobra.Command {
 	var f runFlags
 	cmd := &cobra.Command{
 		Use:     "run (JOB.yaml | DATA)",
@@ -101,42 +104,42 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
   fathom run clicks/ --follow --once`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.job.check(cmd); err != nil {
+			if err := f.job.Check(cmd); err != nil {
 				return err
 			}
 			f.resume = f.resume || f.fromCheckpoint
-			f.job.sets = append(f.job.sets, f.job.guess.labelSets()...)
-			f.job.sets, f.insist = append(f.job.sets, sizeSets(cmd)...), cmd.Flags().Changed("workers")
-			if err := a.beginComputing(); err != nil {
+			f.job.Sets = append(f.job.Sets, f.job.Guess.LabelSets()...)
+			f.job.Sets, f.insist = append(f.job.Sets, app.SizeSets(cmd)...), cmd.Flags().Changed("workers")
+			if err := a.BeginComputing(); err != nil {
 				return err
 			}
 			if err := process.CheckOpenFiles(); err != nil {
 				return err
 			}
-			f.job.follow = f.job.follow || f.serve != ""
-			if f.once && !f.job.follow && !f.resume {
+			f.job.Follow = f.job.Follow || f.serve != ""
+			if f.once && !f.job.Follow && !f.resume {
 				return errOnce
 			}
-			if f.resume && f.job.guess.given() {
-				return errGuessed
+			if f.resume && f.job.Guess.Given() {
+				return app.ErrGuessed
 			}
 			if f.resume {
-				return a.resumeOrFollow(cmd.Context(), args, f.job.sets, &f)
+				return resumeOrFollow(cmd.Context(), a, args, f.job.Sets, &f)
 			}
 			if len(args) == 0 {
 				return fault.Input(errors.New("no job is named: fathom run JOB.yaml, or fathom run DATA"))
 			}
-			if f.job.from != "" && f.restore != "" {
+			if f.job.From != "" && f.restore != "" {
 				return fault.Input(errors.New("--restore continues with the same data, --from with other data: give one of them"))
 			}
-			if err := f.job.findModel(cmd.Context(), a.warnf); err != nil {
+			if err := f.job.FindModel(cmd.Context(), a.Warnf); err != nil {
 				return err
 			}
-			sets := f.job.settings()
-			if f.job.follow {
-				return a.runFollowing(cmd.Context(), args[0], sets, &f)
+			sets := f.job.Settings()
+			if f.job.Follow {
+				return runFollowing(cmd.Context(), a, args[0], sets, &f)
 			}
-			source, err := a.sourceFor(args[0], sets, &f.job)
+			source, err := a.SourceFor(args[0], sets, &f.job)
 			if err != nil {
 				return err
 			}
@@ -144,20 +147,20 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if err != nil {
 				return err
 			}
-			a.tellGuesses(source.Guesses)
+			a.TellGuesses(source.Guesses)
 			if f.compare {
 				if err := train.CheckCompare(j); err != nil {
 					return fault.Input(err)
 				}
 			}
 			if notice := j.Coupled(given); notice != "" {
-				a.warnf("%s: %s", j.Metadata.Name, notice)
+				a.Warnf("%s: %s", j.Metadata.Name, notice)
 			}
 			if jobfile.OneServer(j, given) && f.verbose {
-				a.tellRun(&f, "%s: one parameter server, because copies on the same disk protect nothing; --replicas 3 makes three", j.Metadata.Name)
+				tellRun(a, &f, "%s: one parameter server, because copies on the same disk protect nothing; --replicas 3 makes three", j.Metadata.Name)
 			}
 			if train.OneWorker(j, given) && f.verbose {
-				a.tellRun(&f, "%s: one worker, which is the fastest with %d processors", j.Metadata.Name, runtime.GOMAXPROCS(0))
+				tellRun(a, &f, "%s: one worker, which is the fastest with %d processors", j.Metadata.Name, runtime.GOMAXPROCS(0))
 			}
 			train.OneShard(cmd.Context(), j)
 			if f.restore != "" {
@@ -171,7 +174,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 				if err := train.KeepRules(j, given, m); err != nil {
 					return err
 				}
-				a.tellRun(&f, "%s: begins with step %d of job %s, %s", j.Metadata.Name, m.Step, m.Job, f.restore)
+				tellRun(a, &f, "%s: begins with step %d of job %s, %s", j.Metadata.Name, m.Step, m.Job, f.restore)
 			}
 			dir, err := train.MakeWorkdir(f.workdir)
 			if err != nil {
@@ -183,17 +186,17 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if err := source.Store(args[0], dir); err != nil {
 				return err
 			}
-			return a.run(cmd.Context(), j, dir, f.restore, &f)
+			return runJob(cmd.Context(), a, j, dir, f.restore, &f)
 		},
 	}
 	cmd.Flags().SortFlags = false // the everyday ones come first
 	cmd.Flags().StringVar(&f.workdir, "workdir", "", "directory of logs, data and result (default a new one in the temporary directory, or FOLDER-run to follow a FOLDER)")
-	f.job.guess = new(guessFlags)
-	f.job.guess.addLabel(cmd)
+	f.job.Guess = new(app.GuessFlags)
+	f.job.Guess.AddLabel(cmd)
 	cmd.Flags().BoolVarP(&f.verbose, "verbose", "v", false, "also print the calibration, the tables, the frontier of a budget and the CPU times")
-	f.output.add(cmd)
-	f.job.add(cmd, fromAnywhere, publishesFollowed+" (default models in the working directory)")
-	addSizes(cmd)
+	f.output.Add(cmd)
+	f.job.Add(cmd, app.FromAnywhere, app.PublishesFollowed+" (default models in the working directory)")
+	app.AddSizes(cmd)
 	cmd.Flags().BoolVar(&f.keep, "keep", false, "keep the parameter servers' data directories when the job is done")
 	cmd.Flags().BoolVar(&f.noExport, "no-export", false, "do not write the trained model to artifact/ in the working directory")
 	cmd.Flags().BoolVar(&f.compare, "compare", false, "with --budget or a search, also train baselines of the same size: the same dimension for all fields, and the hashing trick")
@@ -212,15 +215,15 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	cmd.Flags().StringVar(&f.serve, "serve", "", "for an event log: --follow, serve the models at this address, such as localhost:8080, and train on the events that are sent there")
 	cmd.Flags().StringVar(&f.tensorboard, "tensorboard", "", "write TensorBoard event files to this directory, with one TensorBoard run per job")
 	cmd.MarkFlagsMutuallyExclusive("once", "serve")
-	f.log.add(cmd)
-	f.job.guess.add(cmd)
+	f.log.Add(cmd)
+	f.job.Guess.Add(cmd)
 	return cmd
 }
 
-// run trains the job on a cluster in dir, from the checkpoint at a location
+// runJob trains the job on a cluster in dir, from the checkpoint at a location
 // unless that is empty.
-func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFlags) (err error) {
-	boundGarbage() // the gate and the report hold samples of the data
+func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f *runFlags) (err error) {
+	processes.BoundGarbage() // the gate and the report hold samples of the data
 	if err := train.CheckEndpoint(ctx, j.Spec.Data); err != nil {
 		return err
 	}
@@ -243,28 +246,28 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 			return err
 		}
 	}
-	tell := func(format string, args ...any) { a.tellRun(f, format, args...) }
+	tell := func(format string, args ...any) { tellRun(a, f, format, args...) }
 	tell("%s: working in %s", j.Metadata.Name, text.Line(dir))
-	a.fitMemory(j, f, f.insist)
-	board := live.NewBoard(a.now)
-	kept, _ := a.runsDir() // without one there is nothing to compare with
-	stopPage, err := a.servePage(f, &live.Page{Board: board, Runs: kept, After: "Its report is " + filepath.Join(dir, report.PageFile) + "."})
+	fitMemory(a, j, f, f.insist)
+	board := live.NewBoard(a.Now)
+	kept, _ := a.RunsDir() // without one there is nothing to compare with
+	stopPage, err := servePage(a, f, &live.Page{Board: board, Runs: kept, After: "Its report is " + filepath.Join(dir, report.PageFile) + "."})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stopPage()) }()
-	p := progress.All{progress.New(a.err, f.output == outputJSON, a.now), board}
+	p := progress.All{progress.New(a.Err, f.output == app.OutputJSON, a.Now), board}
 	if f.tensorboard != "" {
-		events := tensorboard.New(f.tensorboard, a.now)
+		events := tensorboard.New(f.tensorboard, a.Now)
 		p = append(p, events)
 		defer func() {
 			if lost := events.Err(); lost != nil { // the model does not depend on it
-				a.warnf("%s: events for TensorBoard are missing: %v", j.Metadata.Name, lost)
+				a.Warnf("%s: events for TensorBoard are missing: %v", j.Metadata.Name, lost)
 			}
 		}()
 	}
 	training := train.Session{Begin: train.Beginning{Resume: f.resume, Restore: restore, Tell: tell}, Progress: p, ProfileDir: f.profile, Verbose: f.verbose}
-	training.Export, training.DataRoot = a.exportServers, f.dataRoot
+	training.Export, training.DataRoot = a.ExportServers, f.dataRoot
 	training.Explains = !f.noExport
 	training.Force = !f.failOnGate
 	defer training.Close()
@@ -275,8 +278,8 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	}
 	var models []*finish.Model
 	var times *report.Profile
-	cpu, err := a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control control.API) (err error) {
-		if a.tellsRoutine(f) {
+	cpu, err := onLocalCluster(ctx, a, j, dir, clusterOptions(a, j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control control.API) (err error) {
+		if tellsRoutine(a, f) {
 			tell("%s: for fathom nodes, status and logs:\n  export %s", j.Metadata.Name, environment(c))
 		}
 		training.Cluster, training.Control = c, control
@@ -299,13 +302,13 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 			err = h.Write(filepath.Join(dir, hashes.File))
 		}
 		if err != nil {
-			a.warnf("%s: the state hashes are not kept: %v", j.Metadata.Name, err)
+			a.Warnf("%s: the state hashes are not kept: %v", j.Metadata.Name, err)
 		}
 		return nil
 	})
 	p.Close()
 	if err != nil {
-		return a.explainFailure(err, dir)
+		return explainFailure(a, err, dir)
 	}
 	var results []*report.Result
 	var heldBack []error
@@ -321,7 +324,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	if err := report.WriteFile(filepath.Join(dir, train.ResultFile), told); err != nil {
 		return err
 	}
-	if err := a.keepRuns(j, dir, results, board); err != nil {
+	if err := keepRuns(a, j, dir, results, board); err != nil {
 		return err
 	}
 	if !f.keep {
@@ -330,14 +333,14 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 		}
 	}
 	for _, r := range results {
-		if trouble := r.Checkpoints.Trouble(a.now()); trouble != "" {
-			a.warnf("%s: %s", r.Job, trouble)
+		if trouble := r.Checkpoints.Trouble(a.Now()); trouble != "" {
+			a.Warnf("%s: %s", r.Job, trouble)
 		}
 	}
-	if f.output == outputText && !f.verbose {
+	if f.output == app.OutputText && !f.verbose {
 		told = report.Brief(told, j, shownPath(dir))
 	}
-	if err := a.printFollowed(f.output, told); err != nil {
+	if err := cluster.PrintFollowed(a, f.output, told); err != nil {
 		return err
 	}
 	return errors.Join(heldBack...)
@@ -356,48 +359,50 @@ func shownPath(path string) string {
 }
 
 // tellsRoutine reports whether a run also says what is nearly always the same. Scripts read that from the log.
-func (a *app) tellsRoutine(f *runFlags) bool { return f.verbose || !f.once && !isTerminal(a.err) }
+func tellsRoutine(a *app.App, f *runFlags) bool {
+	return f.verbose || !f.once && !app.IsTerminal(a.Err)
+}
 
 // fitMemory is train.FitMemory for this machine.
-func (a *app) fitMemory(j *job.Job, f *runFlags, insist bool) {
+func fitMemory(a *app.App, j *job.Job, f *runFlags, insist bool) {
 	said := train.FitMemory(j, ps.MachineMemory(), insist)
 	if said != "" && !strings.HasPrefix(said, train.Fits) {
-		a.warnf("%s: %s", j.Metadata.Name, said)
-	} else if said != "" && a.tellsRoutine(f) {
-		a.tellRun(f, "%s: %s", j.Metadata.Name, said)
+		a.Warnf("%s: %s", j.Metadata.Name, said)
+	} else if said != "" && tellsRoutine(a, f) {
+		tellRun(a, f, "%s: %s", j.Metadata.Name, said)
 	}
 }
 
 // tellRun tells people, not programs, something about the run.
-func (a *app) tellRun(f *runFlags, format string, args ...any) {
-	if f.output == outputText {
-		fmt.Fprintf(progress.Prose(a.err), format+"\n", args...)
+func tellRun(a *app.App, f *runFlags, format string, args ...any) {
+	if f.output == app.OutputText {
+		fmt.Fprintf(progress.Prose(a.Err), format+"\n", args...)
 	}
 }
 
 // environment is what lets other commands reach the cluster.
 func environment(c train.Cluster) string {
-	e := coordinatorEnv + "=" + strings.Join(c.Coordinators(), ",")
+	e := app.CoordinatorEnv + "=" + strings.Join(c.Coordinators(), ",")
 	if self := c.Identity(); self != nil {
-		e += " " + credentialsEnv + "=" + text.Shell(self.Dir())
+		e += " " + app.CredentialsEnv + "=" + text.Shell(self.Dir())
 	}
 	return e
 }
 
 // explainFailure adds where to look, unless the error says it all.
-func (a *app) explainFailure(err error, dir string) error {
-	switch exitCode(err) {
-	case exitFailed:
+func explainFailure(a *app.App, err error, dir string) error {
+	switch app.ExitCode(err) {
+	case app.ExitFailed:
 		return fmt.Errorf("%w\nthe logs are in %s", err, text.Line(filepath.Join(dir, "logs")))
-	case exitInterrupted:
+	case app.ExitInterrupted:
 		return fmt.Errorf("%w; it continues with: fathom run --resume --workdir %s", err, text.Shell(dir))
 	}
 	return err
 }
 
-func (a *app) clusterOptions(j *job.Job, f *runFlags) train.Options {
+func clusterOptions(a *app.App, j *job.Job, f *runFlags) train.Options {
 	return train.Options{LogLevel: f.log.String(), ProfileDir: f.profile, Insecure: f.insecure, DataRoot: f.dataRoot,
-		Waits: func(why string) { a.tellRun(f, "%s: %s", j.Metadata.Name, why) }}
+		Waits: func(why string) { tellRun(a, f, "%s: %s", j.Metadata.Name, why) }}
 }
 
 // localPatience is how long a command waits for its own coordinator. The address cannot be wrong, and an election on an
@@ -405,13 +410,13 @@ func (a *app) clusterOptions(j *job.Job, f *runFlags) train.Options {
 const localPatience = 2 * time.Minute
 
 // onLocalCluster calls do with a cluster in dir, stops that, and returns its CPU seconds by role. The context of do ends if the cluster fails.
-func (a *app) onLocalCluster(ctx context.Context, j *job.Job, dir string, o train.Options, restarted func(string, int),
+func onLocalCluster(ctx context.Context, a *app.App, j *job.Job, dir string, o train.Options, restarted func(string, int),
 	do func(context.Context, train.Cluster, control.API) error) (map[string]float64, error) {
-	c, err := a.startCluster(ctx, j, dir, o, restarted)
+	c, err := a.StartCluster(ctx, j, dir, o, restarted)
 	if err != nil {
 		return nil, fmt.Errorf("start the cluster: %w", err)
 	}
-	a.interrupts.onSecond(c.Kill)
+	a.Interrupts.OnSecond(c.Kill)
 	up, stop := context.WithCancelCause(ctx)
 	go func() {
 		select {
@@ -420,7 +425,7 @@ func (a *app) onLocalCluster(ctx context.Context, j *job.Job, dir string, o trai
 		case <-up.Done():
 		}
 	}()
-	api, err := a.dial(c.Coordinators(), c.Identity())
+	api, err := a.Dial(c.Coordinators(), c.Identity())
 	if err == nil {
 		if own, ok := api.(*control.Control); ok {
 			own.SetPatience(localPatience)
@@ -433,4 +438,19 @@ func (a *app) onLocalCluster(ctx context.Context, j *job.Job, dir string, o trai
 	stop(nil)
 	cpu, stopErr := c.Stop()
 	return cpu, errors.Join(err, stopErr)
+}
+
+// launchLocal is fathom launch --on local, which is fathom run with its default flags.
+func launchLocal(ctx context.Context, a *app.App, j *job.Job) error {
+	if err := app.CheckCPU(); err != nil {
+		return err
+	}
+	dir, err := train.MakeWorkdir("")
+	if err != nil {
+		return err
+	}
+	if err := train.Prepare(j, dir); err != nil {
+		return err
+	}
+	return runJob(ctx, a, j, dir, "", &runFlags{output: app.OutputText})
 }

@@ -1,30 +1,24 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
-	"strings"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/worker/finish"
 )
 
-// gateFailure is the error of a command whose model has failed the publishing gate.
-func gateFailure(reasons []string) error {
-	return codedError{errors.New("the model has failed the publishing gate:\n" + strings.Join(reasons, "\n")), exitGate}
-}
-
-// heldBackError is the gateFailure of a local run. It says where the model is, and how to accept it.
+// heldBackError is the GateFailure of a local run. It says where the model is, and how to accept it.
 func heldBackError(m *finish.Model) error {
 	reasons := m.Result.Gate.Reasons()
 	if m.Result.Artifact == nil {
-		return fmt.Errorf("the model is held back; to accept it, run again with --fail-on-gate=false\n%w", gateFailure(reasons))
+		return fmt.Errorf("the model is held back; to accept it, run again with --fail-on-gate=false\n%w", app.GateFailure(reasons))
 	}
 	return heldBackIn(m.Artifact, m.Destination, reasons)
 }
 
-// heldBackIn is the gateFailure of a model that lies in the directory candidate instead of destination.
+// heldBackIn is the GateFailure of a model that lies in the directory candidate instead of destination.
 func heldBackIn(candidate, destination string, reasons []string) error {
 	return fmt.Errorf("the model is held back in %s; to accept it, move it to %s\n%w",
-		text.Line(shownPath(candidate)), text.Line(shownPath(destination)), gateFailure(reasons))
+		text.Line(shownPath(candidate)), text.Line(shownPath(destination)), app.GateFailure(reasons))
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/cmd/cli/internal/cluster"
 	"github.com/fathom-train/fathom/cmd/internal/show/follow"
 	"github.com/fathom-train/fathom/cmd/internal/show/progress"
 	"github.com/fathom-train/fathom/proto"
@@ -41,25 +43,25 @@ type caughtUpEvent struct {
 func (f *runFlags) brief() bool { return f.once && !f.verbose }
 
 // catchUp prints the events of a follower until it has caught up, or until its trouble has lasted too long.
-func (a *app) catchUp(ctx context.Context, c control.API, j *job.Job, dir string, o output) error {
+func catchUp(ctx context.Context, a *app.App, c control.API, j *job.Job, dir string, o app.Output) error {
 	patience := min(troublePatience, j.Spec.Cluster.OutageLimit())
-	untroubled := a.now()
-	return a.tellEventsUntil(ctx, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
+	untroubled := a.Now()
+	return cluster.TellEventsUntil(ctx, a, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
 		if f.GetCaughtUp() != nil {
-			return true, a.tellCaughtUp(ctx, f, j, dir, o)
+			return true, tellCaughtUp(ctx, a, f, j, dir, o)
 		}
 		if f.GetTrouble() == "" {
-			untroubled = a.now()
+			untroubled = a.Now()
 			return false, nil
 		}
 		newest, err := c.Status(ctx, "")
-		if err != nil && !isNotFound(err) {
+		if err != nil && !app.IsNotFound(err) {
 			return false, err
 		}
 		if err == nil && !control.Ended(newest.GetPhase()) { // it has a deadline of its own
-			untroubled = a.now()
+			untroubled = a.Now()
 		}
-		if a.now().Sub(untroubled) > patience {
+		if a.Now().Sub(untroubled) > patience {
 			return true, fmt.Errorf("the follower has tried in vain for %s: %s\nnothing is lost: the next run goes on from here", patience, f.GetTrouble())
 		}
 		return false, nil
@@ -67,12 +69,12 @@ func (a *app) catchUp(ctx context.Context, c control.API, j *job.Job, dir string
 }
 
 // tellCaughtUp prints where an idle follower stands. It fails if a person is needed.
-func (a *app) tellCaughtUp(ctx context.Context, f *proto.Follower, j *job.Job, dir string, o output) error {
+func tellCaughtUp(ctx context.Context, a *app.App, f *proto.Follower, j *job.Job, dir string, o app.Output) error {
 	up := f.GetCaughtUp()
 	if f.GetNewest() == "" && f.GetAside() == 0 && len(up.GetGrowing()) == 0 {
 		return fault.Input(fmt.Errorf("there is no model yet, and no file to train on in %s", strings.Join(j.Spec.Data.Train, ", ")))
 	}
-	stands := a.keepStanding(ctx, f)
+	stands := keepStanding(ctx, a, f)
 	table, err := dataset.TakeSurvey(ctx, j.Spec.Data)
 	if err != nil {
 		return err
@@ -85,14 +87,14 @@ func (a *app) tellCaughtUp(ctx context.Context, f *proto.Follower, j *job.Job, d
 		warnings = append(warnings, fmt.Sprintf("%s: the job that wrote %s has died without a commit, so the files beside it count as they are: "+
 			"write them again, and delete that folder", f.GetName(), folder))
 	}
-	if o == outputJSON {
-		a.warn(warnings...)
-		if err := writeLine(a.out, caughtUpEvent{"caught_up", dir, f.GetModels(), f.GetNewest(), up.GetStuck(), up.GetGrowing(), table.Abandoned, stands.NewestDay}); err != nil {
+	if o == app.OutputJSON {
+		a.Warn(warnings...)
+		if err := app.WriteLine(a.Out, caughtUpEvent{"caught_up", dir, f.GetModels(), f.GetNewest(), up.GetStuck(), up.GetGrowing(), table.Abandoned, stands.NewestDay}); err != nil {
 			return err
 		}
 	} else {
-		printEscaped(a.out, warnings)
-		fmt.Fprintln(progress.Prose(a.out), followLine(f)+ageOf(stands.NewestDay, a.now()))
+		app.PrintEscaped(a.Out, warnings)
+		fmt.Fprintln(progress.Prose(a.Out), cluster.FollowLine(f)+ageOf(stands.NewestDay, a.Now()))
 	}
 	if up.GetStuckCount() == 0 {
 		return nil
@@ -106,5 +108,5 @@ func (a *app) tellCaughtUp(ctx context.Context, f *proto.Follower, j *job.Job, d
 	}
 	where := "--workdir " + text.Shell(shownPath(dir))
 	lines = append(lines, fmt.Sprintf("repair or delete them, or decide with fathom follow retry %s FILE or fathom follow leave-out %[1]s FILE", where))
-	return codedError{errors.New(strings.Join(lines, "\n")), exitGate}
+	return app.WithExitCode(errors.New(strings.Join(lines, "\n")), app.ExitGate)
 }

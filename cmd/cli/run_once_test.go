@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/job"
@@ -34,10 +35,10 @@ func (c troubledFollower) Status(context.Context, string) (*proto.JobStatus, err
 
 func TestLastingTroubleEndsOnceButNotItsJob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := &app{out: new(bytes.Buffer), now: time.Now}
+		a := &app.App{Out: new(bytes.Buffer), Now: time.Now}
 		c := troubledFollower{trainsUntil: time.Now().Add(10 * time.Minute)}
-		err := a.catchUp(t.Context(), c, new(job.Job), "run", outputText)
-		if exitCode(err) != exitFailed || !strings.Contains(err.Error(), "the disk is full") {
+		err := catchUp(t.Context(), a, c, new(job.Job), "run", app.OutputText)
+		if app.ExitCode(err) != app.ExitFailed || !strings.Contains(err.Error(), "the disk is full") {
 			t.Errorf("it ends with %v", err)
 		}
 		if waited := time.Since(c.trainsUntil).Round(time.Minute); waited != troublePatience {
@@ -68,14 +69,14 @@ spec: {data: {format: csv, train: ["*.csv"], fields: [{name: a}]}, model: {name:
 	start := func(batch int, seed uint64, says string, sets ...string) {
 		t.Helper()
 		var said bytes.Buffer
-		a := &app{err: &said}
-		f := &runFlags{output: outputText, job: jobFlags{follow: true}}
+		a := &app.App{Err: &said}
+		f := &runFlags{output: app.OutputText, job: app.JobFlags{Follow: true}}
 		var j *job.Job
 		var err error
 		if sets == nil {
-			_, j, err = a.resumeFollowing(dir, f)
+			_, j, err = resumeFollowing(a, dir, f)
 		} else {
-			_, j, err = a.prepareFollowing(t.Context(), named, sets, dir, f)
+			_, j, err = prepareFollowing(t.Context(), a, named, sets, dir, f)
 		}
 		must(err)
 		if got := j.Spec.Train; got.BatchSize != batch || got.Seed != seed || !strings.Contains(said.String(), says) || says == "" && said.Len() > 0 {

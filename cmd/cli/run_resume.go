@@ -7,12 +7,13 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto/fault"
 )
 
 // resumeOrFollow goes on with the run in the working directory, which may be one that follows files.
-func (a *app) resumeOrFollow(ctx context.Context, args, sets []string, f *runFlags) error {
+func resumeOrFollow(ctx context.Context, a *app.App, args, sets []string, f *runFlags) error {
 	if f.workdir == "" || len(args) > 0 {
 		return fault.Input(errors.New("--resume needs --workdir DIR, and takes the job from there"))
 	}
@@ -25,7 +26,7 @@ func (a *app) resumeOrFollow(ctx context.Context, args, sets []string, f *runFla
 		if len(sets) > 0 || f.fromCheckpoint {
 			return fault.Input(errors.New("a run that follows files continues as it was; name its job file, with --follow, to change something"))
 		}
-		return a.runFollowing(ctx, "", nil, f)
+		return runFollowing(ctx, a, "", nil, f)
 	}
 	if f.once {
 		return errOnce
@@ -47,9 +48,9 @@ func (a *app) resumeOrFollow(ctx context.Context, args, sets []string, f *runFla
 		return fault.Input(err)
 	}
 	if r.From != nil {
-		a.tellRun(f, "%s: continues from step %d, %s", r.From.Job, r.From.Step, r.Restore)
+		tellRun(a, f, "%s: continues from step %d, %s", r.From.Job, r.From.Step, r.Restore)
 		f.resume = false // the new cluster knows no job
 	}
 	f.dataRoot = r.DataRoot
-	return a.run(ctx, r.Job, dir, r.Restore, f)
+	return runJob(ctx, a, r.Job, dir, r.Restore, f)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
@@ -36,7 +37,7 @@ func resumeCommand(t *testing.T, f *fakeControl, spec string, args ...string) (c
 	f.submits = nil
 	c.job = nil
 	before := stderr.String()
-	code = a.execute(append([]string{"run", "--resume", "--workdir", dir}, args...))
+	code = execute(a, append([]string{"run", "--resume", "--workdir", dir}, args...))
 	return code, dir, strings.TrimPrefix(stderr.String(), before), c
 }
 
@@ -69,7 +70,7 @@ func TestResumeWhenTheDataMoved(t *testing.T) {
 		return &fakeControl{watched: []*proto.JobStatus{jobtest.Done()}, jobs: []*proto.JobStatus{jobtest.Training(1)}}
 	}
 	code, _, errs, c := resumeCommand(t, watched(), movedSpec)
-	if code != exitInput || c.job != nil || !strings.Contains(errs, "--set spec.data.root=DIR") || !strings.Contains(errs, "nothing is lost") {
+	if code != app.ExitInput || c.job != nil || !strings.Contains(errs, "--set spec.data.root=DIR") || !strings.Contains(errs, "nothing is lost") {
 		t.Errorf("without the data: code %d, started %v, errors:\n%s", code, c.job != nil, errs)
 	}
 	moved := t.TempDir()
@@ -85,7 +86,7 @@ func TestResumeWhenTheDataMoved(t *testing.T) {
 	if err != nil || !strings.Contains(string(text), moved) {
 		t.Errorf("the next --resume does not know: %s, %v", text, err)
 	}
-	if code, _, errs, _ := resumeCommand(t, watched(), jobtest.Spec, "--set", "spec.train.epochs=3"); code != exitInput || !strings.Contains(errs, "spec.data.root") {
+	if code, _, errs, _ := resumeCommand(t, watched(), jobtest.Spec, "--set", "spec.train.epochs=3"); code != app.ExitInput || !strings.Contains(errs, "spec.data.root") {
 		t.Errorf("another value: code %d, errors %q", code, errs)
 	}
 }

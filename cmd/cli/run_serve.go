@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/cmd/cli/internal/cluster"
 	"github.com/fathom-train/fathom/cmd/internal/serve"
 	"github.com/fathom-train/fathom/cmd/internal/serve/intake"
 	"github.com/fathom-train/fathom/proto/control"
@@ -40,10 +42,10 @@ func setsForServing(j *job.Job, dir string) ([]string, error) {
 }
 
 // serveFollowed waits for the first model, and serves until ctx ends.
-func (a *app) serveFollowed(ctx context.Context, c control.API, j *job.Job, dir string, f *runFlags) error {
+func serveFollowed(ctx context.Context, a *app.App, c control.API, j *job.Job, dir string, f *runFlags) error {
 	followed, err := c.Following(ctx)
 	for err == nil && followed.GetNewest() == "" {
-		if err = pause(ctx, followPause); err == nil {
+		if err = app.Pause(ctx, cluster.FollowPause); err == nil {
 			followed, err = c.Following(ctx)
 		}
 	}
@@ -51,7 +53,7 @@ func (a *app) serveFollowed(ctx context.Context, c control.API, j *job.Job, dir 
 		return err
 	}
 	cfg := serve.Config{Listen: f.serve, GRPC: "127.0.0.1:0", Local: true, Models: []serve.Source{{Location: followed.GetModels()}},
-		Events: intake.Defaults, Log: slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn}))}
+		Events: intake.Defaults, Log: slog.New(slog.NewTextHandler(a.Err, &slog.HandlerOptions{Level: slog.LevelWarn}))}
 	cfg.Events.Folder = filepath.Join(dir, servedEventsDir)
 	for _, file := range j.Spec.Data.Catalog {
 		if !filepath.IsAbs(file) && !bucket.IsURL(file) {
@@ -64,12 +66,12 @@ func (a *app) serveFollowed(ctx context.Context, c control.API, j *job.Job, dir 
 		return err
 	}
 	address, _ := s.Addresses()
-	a.tellRun(f, "%s: serving at http://%s, with events in %s", j.Metadata.Name, address, text.Line(cfg.Events.Folder))
+	tellRun(a, f, "%s: serving at http://%s, with events in %s", j.Metadata.Name, address, text.Line(cfg.Events.Folder))
 	return s.Run(ctx)
 }
 
 // whileServing calls tell beside serveFollowed. Each ends the other.
-func (a *app) whileServing(ctx context.Context, c control.API, j *job.Job, dir string, f *runFlags, tell func(context.Context) error) error {
+func whileServing(ctx context.Context, a *app.App, c control.API, j *job.Job, dir string, f *runFlags, tell func(context.Context) error) error {
 	if f.serve == "" {
 		return tell(ctx)
 	}
@@ -77,7 +79,7 @@ func (a *app) whileServing(ctx context.Context, c control.API, j *job.Job, dir s
 	defer stop()
 	served := make(chan error, 1)
 	go func() {
-		served <- a.serveFollowed(both, c, j, dir, f)
+		served <- serveFollowed(both, a, c, j, dir, f)
 		stop()
 	}()
 	told := tell(both)

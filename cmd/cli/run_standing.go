@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/cmd/cli/internal/cluster"
 	"github.com/fathom-train/fathom/cmd/internal/show/follow"
 	"github.com/fathom-train/fathom/coordinator/follower/caughtup"
 	"github.com/fathom-train/fathom/proto"
@@ -16,18 +18,18 @@ import (
 const standingPatience = time.Minute
 
 // keepFollowing prints the events of a local follower, and stores its standing whenever that changes.
-func (a *app) keepFollowing(ctx context.Context, c control.API, dir string, o output) error {
+func keepFollowing(ctx context.Context, a *app.App, c control.API, dir string, o app.Output) error {
 	var kept caughtup.Standing
-	return a.tellEventsUntil(ctx, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
+	return cluster.TellEventsUntil(ctx, a, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
 		if f.GetCaughtUp() != nil && (kept.Of != f.GetNewest() || kept.Stuck != f.GetCaughtUp().GetStuckCount()) {
-			kept = a.keepStanding(ctx, f)
+			kept = keepStanding(ctx, a, f)
 		}
 		return false, nil
 	})
 }
 
 // keepStanding stores where a follower stands that has caught up. No model depends on that, so a failure is only a warning.
-func (a *app) keepStanding(ctx context.Context, f *proto.Follower) caughtup.Standing {
+func keepStanding(ctx context.Context, a *app.App, f *proto.Follower) caughtup.Standing {
 	s := caughtup.Standing{Of: f.GetNewest(), Stuck: f.GetCaughtUp().GetStuckCount()}
 	days, err := report.DaysOf(f)
 	s.NewestDay = newestDay(days, time.Now())
@@ -37,7 +39,7 @@ func (a *app) keepStanding(ctx context.Context, f *proto.Follower) caughtup.Stan
 		err = s.Write(ctx, f.GetModels())
 	}
 	if err != nil {
-		a.warnf("the servers' metrics of this follower are not up to date: %v", err)
+		a.Warnf("the servers' metrics of this follower are not up to date: %v", err)
 	}
 	return s
 }
@@ -55,7 +57,7 @@ func newestDay(days []report.Day, now time.Time) (newest time.Time) {
 	return newest
 }
 
-// ageOf continues followLine with the age of the newest day, if the records have times.
+// ageOf continues FollowLine with the age of the newest day, if the records have times.
 func ageOf(newest, now time.Time) string {
 	if newest.IsZero() {
 		return ""

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/show/profile"
 	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto"
@@ -51,19 +52,19 @@ func (c *fakeCluster) Stop() (map[string]float64, error) {
 }
 
 // runCommand runs `fathom run` of the small job on the cluster.
-func runCommand(t *testing.T, a *app, c interface {
+func runCommand(t *testing.T, a *app.App, c interface {
 	train.Cluster
 	told(*job.Job, string, train.Options) map[string]int
 }, args ...string) (code int, dir string) {
 	t.Helper()
-	a.startCluster = func(_ context.Context, j *job.Job, dir string, o train.Options, restarted func(string, int)) (train.Cluster, error) {
+	a.StartCluster = func(_ context.Context, j *job.Job, dir string, o train.Options, restarted func(string, int)) (train.Cluster, error) {
 		for p, n := range c.told(j, dir, o) {
 			restarted(p, n)
 		}
 		return c, os.MkdirAll(filepath.Join(dir, train.DataDir, "ps-0"), 0o700)
 	}
 	dir = filepath.Join(t.TempDir(), "work")
-	return a.execute(append([]string{"run", writeJob(t, jobtest.Spec), "--workdir", dir}, args...)), dir
+	return execute(a, append([]string{"run", writeJob(t, jobtest.Spec), "--workdir", dir}, args...)), dir
 }
 
 // TestRunWithoutItsPage: another process has the port.
@@ -171,13 +172,13 @@ func TestRunInterrupted(t *testing.T) {
 	t.Parallel()
 	f := &fakeControl{watched: []*proto.JobStatus{jobtest.Training(1)}, wait: true}
 	a, _, errs := newTestApp(t, f)
-	f.told = func() { a.interrupts.raise() }
+	f.told = func() { a.Interrupts.Raise() }
 	c := &fakeCluster{}
 	code, dir := runCommand(t, a, c)
-	if code != exitInterrupted || c.stopped != 1 || len(f.canceled) != 0 || !strings.Contains(errs.String(), "fathom run --resume --workdir "+dir) {
+	if code != app.ExitInterrupted || c.stopped != 1 || len(f.canceled) != 0 || !strings.Contains(errs.String(), "fathom run --resume --workdir "+dir) {
 		t.Errorf("code %d, stopped %d times, cancelled %v, errors:\n%s", code, c.stopped, f.canceled, errs.String())
 	}
-	if a.interrupts.raise(); c.killed != 1 {
+	if a.Interrupts.Raise(); c.killed != 1 {
 		t.Error("a second interrupt must kill the cluster")
 	}
 }
@@ -189,7 +190,7 @@ func TestRunRefusesAUsedDirectory(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "x"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code := a.execute([]string{"run", writeJob(t, jobtest.Spec), "--workdir", dir}); code != exitInput || !strings.Contains(errs.String(), "not empty") {
+	if code := execute(a, []string{"run", writeJob(t, jobtest.Spec), "--workdir", dir}); code != app.ExitInput || !strings.Contains(errs.String(), "not empty") {
 		t.Errorf("code %d, errors %q", code, errs.String())
 	}
 }

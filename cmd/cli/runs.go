@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/show/live"
 	"github.com/fathom-train/fathom/cmd/internal/show/runs"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -21,8 +22,8 @@ import (
 	"github.com/fathom-train/fathom/worker/report"
 )
 
-func (a *app) newRuns() *cobra.Command {
-	var o output
+func newRuns(a *app.App) *cobra.Command {
+	var o app.Output
 	cmd := &cobra.Command{
 		Use:   "runs",
 		Short: "List the runs on this machine, the newest first",
@@ -32,12 +33,12 @@ fathom run saves the result and the curves of every finished run as a small
 file in $` + runs.DirEnv + ` (default ~/.local/share/fathom/runs).`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			all, err := a.keptRuns()
+			all, err := keptRuns(a)
 			if err != nil {
 				return err
 			}
-			if o == outputJSON {
-				return writeJSON(a.out, all)
+			if o == app.OutputJSON {
+				return app.WriteJSON(a.Out, all)
 			}
 			metric := "auc"
 			if len(all) > 0 {
@@ -55,16 +56,16 @@ file in $` + runs.DirEnv + ` (default ~/.local/share/fathom/runs).`,
 				}
 				rows = append(rows, append(row, show.Seconds(k.Result.WallSeconds), k.Result.ModelHash[:min(8, len(k.Result.ModelHash))], k.Data))
 			}
-			a.printLines(show.Columns("rllrrrll", rows))
+			a.PrintLines(show.Columns("rllrrrll", rows))
 			return nil
 		},
 	}
-	o.add(cmd)
-	cmd.AddCommand(a.newRunsPage())
+	o.Add(cmd)
+	cmd.AddCommand(newRunsPage(a))
 	return cmd
 }
 
-func (a *app) newRunsPage() *cobra.Command {
+func newRunsPage(a *app.App) *cobra.Command {
 	var out string
 	cmd := &cobra.Command{
 		Use:   "page RUN...",
@@ -74,7 +75,7 @@ several runs. Name a run by its working directory, or by its number in the list 
 fathom runs. A job name or a day, such as 2026-12-20, selects all matching runs, the newest first.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			all, err := a.keptRuns()
+			all, err := keptRuns(a)
 			if err != nil {
 				return err
 			}
@@ -91,12 +92,12 @@ fathom runs. A job name or a day, such as 2026-12-20, selects all matching runs,
 			}
 			path, err := filepath.Abs(out)
 			if err == nil {
-				err = writePage(&page, path)
+				err = app.WritePage(&page, path)
 			}
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(a.out, text.Line(path))
+			fmt.Fprintln(a.Out, text.Line(path))
 			return nil
 		},
 	}
@@ -132,8 +133,8 @@ func chosen(ctx context.Context, all []*runs.Kept, arg string) (some []*report.R
 }
 
 // keptRuns are the runs of this user, newest first. One that cannot be read is told and left out.
-func (a *app) keptRuns() ([]*runs.Kept, error) {
-	dir, err := a.runsDir()
+func keptRuns(a *app.App) ([]*runs.Kept, error) {
+	dir, err := a.RunsDir()
 	if err != nil {
 		return nil, fault.Input(err)
 	}
@@ -145,7 +146,7 @@ func (a *app) keptRuns() ([]*runs.Kept, error) {
 	for _, id := range ids {
 		k, err := runs.Open(dir, id)
 		if err != nil {
-			fmt.Fprintln(a.err, text.Line(err.Error()))
+			fmt.Fprintln(a.Err, text.Line(err.Error()))
 			continue
 		}
 		all = append(all, k)
@@ -154,7 +155,7 @@ func (a *app) keptRuns() ([]*runs.Kept, error) {
 }
 
 // keepRuns keeps the runs of a job that is done, and writes their page into its working directory.
-func (a *app) keepRuns(j *job.Job, dir string, results []*report.Result, board *live.Board) error {
+func keepRuns(a *app.App, j *job.Job, dir string, results []*report.Result, board *live.Board) error {
 	page := report.Page{Title: j.Metadata.Name}
 	for _, r := range results {
 		page.Runs = append(page.Runs, board.Run(r))
@@ -162,14 +163,14 @@ func (a *app) keepRuns(j *job.Job, dir string, results []*report.Result, board *
 	if err := page.WriteFile(filepath.Join(dir, report.PageFile)); err != nil {
 		return err
 	}
-	to, err := a.runsDir()
+	to, err := a.RunsDir()
 	for i, r := range page.Runs {
 		// A time of its own for each keeps their order.
-		k := &runs.Kept{Ended: a.now().Add(time.Duration(i) * time.Millisecond), Dir: dir, Data: cmp.Or(j.Spec.Data.Root, j.Spec.Data.Format), Run: r}
+		k := &runs.Kept{Ended: a.Now().Add(time.Duration(i) * time.Millisecond), Dir: dir, Data: cmp.Or(j.Spec.Data.Root, j.Spec.Data.Format), Run: r}
 		err = errors.Join(err, runs.Keep(to, k))
 	}
 	if err != nil { // the model does not depend on it
-		a.warnf("%s: not in the list of fathom runs: %v", j.Metadata.Name, err)
+		a.Warnf("%s: not in the list of fathom runs: %v", j.Metadata.Name, err)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/serve"
 )
 
@@ -47,7 +48,7 @@ func TestLoggedRequestsAreData(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, out, errs := command(t, nil, "predict", "--model", artifact, "--data", filepath.Join(dir, "m"))
-	if code != exitDone {
+	if code != app.ExitDone {
 		t.Fatal(errs)
 	}
 	got := strings.Fields(out)[1:]

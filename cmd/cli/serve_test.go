@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/serve"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -208,7 +209,7 @@ func TestServeAnswersWithTheBitsOfPredict(t *testing.T) {
 			names, rows := clicks(7, 400)
 			artifact, data := untrainedModel(t, names, rows, sets...)
 			code, out, errs := command(t, nil, "predict", "--model", artifact, "--data", data)
-			if code != exitDone {
+			if code != app.ExitDone {
 				t.Fatal(errs)
 			}
 			want := strings.Fields(out)[1:]

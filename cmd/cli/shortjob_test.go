@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/deploy/jobfile"
 	"github.com/fathom-train/fathom/proto/job"
 )
@@ -51,9 +52,9 @@ func runDigests(t *testing.T, c pinnedCase, plainRuns map[string]string) *pinned
 // run adds the job that fathom run would train, and the one that it would store. It returns the working directory.
 func (p *pinned) run(t *testing.T, label, path string, text []byte, sets []string, from string) string {
 	dir := t.TempDir()
-	a := &app{in: bytes.NewReader(text), interrupts: &interrupts{ctx: context.Background()}}
-	f := &jobFlags{sets: sets, from: from, model: "/models/1"}
-	s, err := a.sourceFor(path, f.settings(), f)
+	a := &app.App{In: bytes.NewReader(text), Interrupts: app.NewInterrupts(context.Background())}
+	f := &app.JobFlags{Sets: sets, From: from, Model: "/models/1"}
+	s, err := a.SourceFor(path, f.Settings(), f)
 	var j *job.Job
 	if err == nil {
 		j, _, err = jobfile.Resolve(path, s.Text, s.Sets)

@@ -11,17 +11,20 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/coordinator/placement"
 	"github.com/fathom-train/fathom/deploy/kube/manifest"
 	"github.com/fathom-train/fathom/proto/job"
 )
+
+const gibibyte = 1 << 30
 
 // requested adds up the CPUs and GiB that the pods of the quickstart request.
 func requested(t *testing.T, flags ...string) (cpus, memory float64) {
 	t.Helper()
 	job := filepath.Join("..", "..", "deploy", "jobs", "quickstart.yaml")
 	code, out, errs := command(t, nil, append([]string{"manifest", job, "--image", "registry.example/fathom:v1"}, flags...)...)
-	if code != exitDone {
+	if code != app.ExitDone {
 		t.Fatal(errs)
 	}
 	for document := range strings.SplitSeq(out, "---\n") {
@@ -43,7 +46,7 @@ func requested(t *testing.T, flags ...string) (cpus, memory float64) {
 		}
 		requests := set.Spec.Template.Spec.Containers[0].Resources.Requests
 		cpus += pods * float64(requests.Cpu().MilliValue()) / 1000
-		memory += pods * float64(requests.Memory().Value()) / gib
+		memory += pods * float64(requests.Memory().Value()) / gibibyte
 	}
 	return cpus, memory
 }
@@ -67,7 +70,7 @@ func TestRequestsFollowFromTheJob(t *testing.T) {
 func pods(t *testing.T, flags ...string) (sets map[string]appsv1.StatefulSetSpec, j *job.Job, warnings string) {
 	t.Helper()
 	code, out, warnings := command(t, nil, append([]string{"manifest", terabyte, "--image", "registry.example/fathom:v1"}, flags...)...)
-	if code != exitDone {
+	if code != app.ExitDone {
 		t.Fatal(warnings)
 	}
 	sets = map[string]appsv1.StatefulSetSpec{}
@@ -106,9 +109,9 @@ func TestReferenceJobsFitTheirMachines(t *testing.T) {
 		flags               []string
 		ids, scored, memory int64
 	}{
-		"terabyte":         {[]string{"--rows", "800000000", "--train-rows", "4200000000"}, 800e6, 200e6, 32 * gib},
-		"daily, 3 servers": {append(daily, "--set", "spec.cluster.ps=3"), 100e6, 200e6, 32 * gib},
-		"daily, 6 servers": {append(daily, "--set", "spec.cluster.ps=6"), 100e6, 200e6, 20 * gib},
+		"terabyte":         {[]string{"--rows", "800000000", "--train-rows", "4200000000"}, 800e6, 200e6, 32 * gibibyte},
+		"daily, 3 servers": {append(daily, "--set", "spec.cluster.ps=3"), 100e6, 200e6, 32 * gibibyte},
+		"daily, 6 servers": {append(daily, "--set", "spec.cluster.ps=6"), 100e6, 200e6, 20 * gibibyte},
 	} {
 		sets, j, warnings := pods(t, c.flags...)
 		k := j.Spec.Cluster
@@ -121,7 +124,7 @@ func TestReferenceJobsFitTheirMachines(t *testing.T) {
 		if got := sets["ps"].VolumeClaimTemplates[0].Spec.Resources.Requests.Storage().Value(); got < 4*held || got > 8*held {
 			t.Errorf("%s: a server with %d bytes of rows has a volume of %d", name, held, got)
 		}
-		if got := coordinator.Requests.StorageEphemeral().Value(); got < 16*c.scored || coordinator.Limits.Memory().Value() > 2*gib {
+		if got := coordinator.Requests.StorageEphemeral().Value(); got < 16*c.scored || coordinator.Limits.Memory().Value() > 2*gibibyte {
 			t.Errorf("%s: the coordinator has %v", name, coordinator)
 		}
 		if exports := name != "terabyte"; exports != (worker.Requests.StorageEphemeral().Value() > 2*76*c.ids) {
@@ -144,7 +147,7 @@ func TestSizesCanBeGiven(t *testing.T) {
 	if got := sets["ps"].VolumeClaimTemplates[0].Spec.Resources.Requests.Storage().String(); got != "33Gi" {
 		t.Errorf("a server's volume has %s", got)
 	}
-	if got := sets["coordinator"].Template.Spec.Containers[0].Resources.Limits.Memory().Value(); got != 3*gib {
+	if got := sets["coordinator"].Template.Spec.Containers[0].Resources.Limits.Memory().Value(); got != 3*gibibyte {
 		t.Errorf("a coordinator has %d bytes", got)
 	}
 	for set, size := range map[string]string{"coordinator": "5Gi", "worker": "7Gi"} {
@@ -165,9 +168,9 @@ func TestLaunchingAgainKeepsVolumesAndShards(t *testing.T) {
 		return k.run(append([]string{"launch", terabyte, "--image", "registry.example/fathom:v1", "--rows", "800000000"}, flags...)...)
 	}
 	code, _, errs := launch("--wait", "false", "--server-storage", "20Gi", "--set", "spec.cluster.shards=4")
-	want(t, code, exitDone, errs, "20 of the 32 servers would idle")
+	want(t, code, app.ExitDone, errs, "20 of the 32 servers would idle")
 	code, out, errs := launch("--wait", "false")
-	want(t, code, exitDone, out+errs, "statefulset.apps/criteo-terabyte-ps unchanged\n", "20 of the 32 servers would idle")
+	want(t, code, app.ExitDone, out+errs, "statefulset.apps/criteo-terabyte-ps unchanged\n", "20 of the 32 servers would idle")
 }
 
 func TestServersRequestTheCoresThatKeepTheWorkersBusy(t *testing.T) {

@@ -16,8 +16,8 @@ func TestPredictReadsTheStandardInput(t *testing.T) {
 	}
 	defer in.Close()
 	a, out, errs := newTestApp(t, nil)
-	a.in = in
-	if code := a.execute([]string{"predict", "--model", model, "--data", "-"}); code != 0 || out.String() != fromFile || strings.Count(fromFile, "\n") != 21 {
+	a.In = in
+	if code := execute(a, []string{"predict", "--model", model, "--data", "-"}); code != 0 || out.String() != fromFile || strings.Count(fromFile, "\n") != 21 {
 		t.Errorf("exit code %d, %s\n%s\nwant\n%s", code, errs.String(), out.String(), fromFile)
 	}
 	if code, _, errs := command(t, nil, "predict", "--model", model, "--data", data, "--keep", "nope"); code == 0 || !strings.Contains(errs, `no column "nope"`) || strings.Contains(errs, "fewer records") {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/trained"
 )
@@ -46,7 +47,7 @@ func TestStoreIsRolledBackAndLabelled(t *testing.T) {
 		args := strings.Fields(c.args)
 		code, out, errs := command(t, nil, append([]string{"store", args[0], store, "-o", "json"}, args[1:]...)...)
 		if c.refusal != "" {
-			if code != exitInput || !strings.Contains(errs, c.refusal) {
+			if code != app.ExitInput || !strings.Contains(errs, c.refusal) {
 				t.Errorf("%s: exit %d, %s", c.args, code, errs)
 			}
 			continue
@@ -69,7 +70,7 @@ func TestStoreIsRolledBackAndLabelled(t *testing.T) {
 			}
 		}
 	}
-	if code, _, errs := command(t, nil, "store", "list", filepath.Join(store, "000001")); code != exitInput || !strings.Contains(errs, "single model") {
+	if code, _, errs := command(t, nil, "store", "list", filepath.Join(store, "000001")); code != app.ExitInput || !strings.Contains(errs, "single model") {
 		t.Errorf("exit %d, %s", code, errs)
 	}
 }

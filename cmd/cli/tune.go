@@ -12,6 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/cmd/cli/internal/cluster"
 	"github.com/fathom-train/fathom/cmd/internal/process"
 	"github.com/fathom-train/fathom/cmd/internal/show/live"
 	"github.com/fathom-train/fathom/cmd/internal/train"
@@ -33,7 +35,7 @@ import (
 // tuneFlags are the flags of fathom tune. Of those of run, it has the few that it sets.
 type tuneFlags struct {
 	runFlags
-	control         controlFlags
+	control         app.ControlFlags
 	time            time.Duration
 	trials, members int
 	pins            []string
@@ -42,7 +44,7 @@ type tuneFlags struct {
 // tuneTime is the budget if none is given.
 const tuneTime = 10 * time.Minute
 
-func (a *app) newTune() *cobra.Command {
+func newTune(a *app.App) *cobra.Command {
 	var f tuneFlags
 	cmd := &cobra.Command{
 		Use:   "tune JOB.yaml",
@@ -52,7 +54,7 @@ func (a *app) newTune() *cobra.Command {
 The first trials are the job as it is, lr and fm. Later ones vary the model, its sizes,
 dropout, weight decay, the learning rates and the seed. Trials are compared on the
 validation split, and those that fall behind are ended early. They run on a local
-cluster, or on the one that --coordinator or $` + coordinatorEnv + ` names.
+cluster, or on the one that --coordinator or $` + app.CoordinatorEnv + ` names.
 
 The working directory then contains the best job in best.yaml, its model in artifact,
 its report in report.html, and the result in result.json. If the mean of the best
@@ -67,23 +69,23 @@ an interrupted tuning, use --resume --workdir DIR without a job file. A larger -
 			if err := f.check(cmd, args); err != nil {
 				return fault.Input(err)
 			}
-			if err := a.beginComputing(); err != nil {
+			if err := a.BeginComputing(); err != nil {
 				return err
 			}
-			return a.tune(cmd, args, &f)
+			return runTune(a, cmd, args, &f)
 		},
 	}
 	cmd.Flags().DurationVar(&f.time, "time", 0, "end after this much wall-clock time, such as 90s or 2h (default 10m, or none with --trials)")
 	cmd.Flags().IntVar(&f.trials, "trials", 0, "end after this many trials, at least 3")
 	cmd.Flags().IntVar(&f.members, "ensemble", tune.EnsembleSize, "largest number of models in the ensemble; 1 builds none")
 	cmd.Flags().StringSliceVar(&f.pins, "pin", nil, "setting that all trials leave as it is in the job, such as spec.model.embedding_dim (repeatable)")
-	addSets(cmd, &f.job.sets)
+	app.AddSets(cmd, &f.job.Sets)
 	cmd.Flags().StringVar(&f.workdir, "workdir", "", "directory of the trials and the result (default a new one in the temporary directory)")
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "continue with the tuning in --workdir")
-	addSizes(cmd)
+	app.AddSizes(cmd)
 	cmd.Flags().Var(&f.page, "page", "address of the page with the trials, or off (default a free port on 127.0.0.1; off with -o json)")
-	f.control.addTarget(cmd)
-	f.output.add(cmd)
+	f.control.AddTarget(cmd)
+	f.output.Add(cmd)
 	return cmd
 }
 
@@ -99,7 +101,7 @@ func (f *tuneFlags) check(cmd *cobra.Command, args []string) error {
 		return errors.New("no job is named: fathom tune JOB.yaml")
 	case f.resume && (f.workdir == "" || len(args) > 0):
 		return errors.New("--resume takes --workdir DIR and no job file: the tuning there has its job")
-	case f.resume && (len(f.pins) > 0 || slices.ContainsFunc(f.job.sets, func(s string) bool { return !strings.HasPrefix(s, rootSet) })):
+	case f.resume && (len(f.pins) > 0 || slices.ContainsFunc(f.job.Sets, func(s string) bool { return !strings.HasPrefix(s, rootSet) })):
 		return errors.New("a tuning continues with the job and the pins that it began with: of --set, only spec.data.root is possible")
 	}
 	return nil
@@ -108,8 +110,8 @@ func (f *tuneFlags) check(cmd *cobra.Command, args []string) error {
 const rootSet = "spec.data.root="
 
 // beginTuning returns the state of a new tuning.
-func (a *app) beginTuning(path string, f *tuneFlags) (*tune.State, error) {
-	file, err := a.source(path, f.job.sets)
+func beginTuning(a *app.App, path string, f *tuneFlags) (*tune.State, error) {
+	file, err := a.Source(path, f.job.Sets)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +119,7 @@ func (a *app) beginTuning(path string, f *tuneFlags) (*tune.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.tellGuesses(file.Guesses)
+	a.TellGuesses(file.Guesses)
 	s, err := tune.New(j, path, file.Text, file.Sets, f.pins)
 	if err != nil {
 		return nil, fault.Input(err)
@@ -140,12 +142,12 @@ func resumeTuning(dir string, sets []string) (*tune.State, error) {
 	return s, err
 }
 
-func (a *app) tune(cmd *cobra.Command, args []string, f *tuneFlags) (err error) {
-	board := live.NewBoard(a.now)
-	t := &tune.Tuner{View: tune.NewView(a.err, f.output == outputJSON, board), Now: a.now}
+func runTune(a *app.App, cmd *cobra.Command, args []string, f *tuneFlags) (err error) {
+	board := live.NewBoard(a.Now)
+	t := &tune.Tuner{View: tune.NewView(a.Err, f.output == app.OutputJSON, board), Now: a.Now}
 	if f.resume {
 		t.Dir, err = filepath.Abs(f.workdir)
-	} else if t.State, err = a.beginTuning(args[0], f); err == nil {
+	} else if t.State, err = beginTuning(a, args[0], f); err == nil {
 		t.Dir, err = train.MakeWorkdir(f.workdir)
 	}
 	if err != nil {
@@ -157,7 +159,7 @@ func (a *app) tune(cmd *cobra.Command, args []string, f *tuneFlags) (err error) 
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
 	if f.resume {
-		if t.State, err = resumeTuning(t.Dir, f.job.sets); err != nil {
+		if t.State, err = resumeTuning(t.Dir, f.job.Sets); err != nil {
 			return err
 		}
 	}
@@ -167,53 +169,53 @@ func (a *app) tune(cmd *cobra.Command, args []string, f *tuneFlags) (err error) 
 	if cmd.Flags().Changed("ensemble") {
 		t.Members = f.members
 	}
-	if err := a.placeTrials(cmd, t, f); err != nil {
+	if err := placeTrials(a, cmd, t, f); err != nil {
 		return err
 	}
 	if err := t.Begin(cmd.Context()); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, t.Close()) }()
-	a.tellRun(&f.runFlags, "%s: working in %s", t.Name, text.Line(t.Dir))
+	tellRun(a, &f.runFlags, "%s: working in %s", t.Name, text.Line(t.Dir))
 	if n := len(t.Trials); n > 0 {
-		a.tellRun(&f.runFlags, "%s: continues after trial %d", t.Name, n)
+		tellRun(a, &f.runFlags, "%s: continues after trial %d", t.Name, n)
 	}
-	stopPage, err := a.servePage(&f.runFlags, &live.Page{Board: board, After: "Its result is " + filepath.Join(t.Dir, train.ResultFile) + "."})
+	stopPage, err := servePage(a, &f.runFlags, &live.Page{Board: board, After: "Its result is " + filepath.Join(t.Dir, train.ResultFile) + "."})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stopPage()) }()
-	r, err := a.runTrials(cmd.Context(), t, f)
+	r, err := runTrials(cmd.Context(), a, t, f)
 	if err != nil {
-		if cmd.Context().Err() != nil && !errors.Is(err, errInterrupted) {
-			err = fmt.Errorf("%w: %v", errInterrupted, err) // such as a trial that could not be cancelled
+		if cmd.Context().Err() != nil && !errors.Is(err, app.ErrInterrupted) {
+			err = fmt.Errorf("%w: %v", app.ErrInterrupted, err) // such as a trial that could not be cancelled
 		}
-		if exitCode(err) != exitInput {
+		if app.ExitCode(err) != app.ExitInput {
 			err = fmt.Errorf("%w\nit continues with: fathom tune --resume --workdir %s", err, text.Shell(t.Dir))
 		}
 		return err
 	}
-	if err := a.printResult(f.output, r); err != nil || !r.Gate.Failed() {
+	if err := cluster.PrintResult(a, f.output, r); err != nil || !r.Gate.Failed() {
 		return err
 	}
 	return heldBackIn(r.Best.Artifact, filepath.Join(t.Dir, train.ArtifactDir), r.Gate.Reasons())
 }
 
 // placeTrials decides whether the trials run on a cluster that exists, and where their checkpoints go.
-func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error {
-	t.ClusterSets = sizeSets(cmd)
+func placeTrials(a *app.App, cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error {
+	t.ClusterSets = app.SizeSets(cmd)
 	j, given, err := t.JobWith(t.ClusterSets)
 	if err != nil {
 		return err
 	}
-	kubernetes, err := a.inCluster(&f.control.cluster)
+	kubernetes, err := a.InCluster(&f.control.Cluster)
 	if err != nil {
 		return err
 	}
-	addresses := f.control.addresses()
+	addresses := f.control.Addresses()
 	if t.Shared = kubernetes || len(addresses) > 0; t.Shared {
 		// Only a cluster on this machine reaches the working directory, and it needs no --checkpoint-dir then.
-		near := !kubernetes && !slices.ContainsFunc(addresses, func(a string) bool { return !loopback(a) })
+		near := !kubernetes && !slices.ContainsFunc(addresses, func(a string) bool { return !app.Loopback(a) })
 		t.Layout = job.Cluster{}
 		t.OwnCheckpoints = near && j.Spec.Checkpoint.Dir == ""
 		return nil
@@ -224,7 +226,7 @@ func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error
 	c := j.Spec.Cluster
 	t.OwnCheckpoints = true
 	t.ClusterSets = append(t.ClusterSets, fmt.Sprint("spec.cluster.workers=", c.Workers), fmt.Sprint("spec.cluster.ps=", c.PS), fmt.Sprint("spec.cluster.replicas=", c.Replicas))
-	if c != t.Layout || len(f.job.sets) > 0 { // the trial that was interrupted begins again
+	if c != t.Layout || len(f.job.Sets) > 0 { // the trial that was interrupted begins again
 		t.Layout = c
 		return train.RemoveClusterData(t.Dir)
 	}
@@ -232,18 +234,18 @@ func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error
 }
 
 // runTrials uses up the budget, and writes the result.
-func (a *app) runTrials(ctx context.Context, t *tune.Tuner, f *tuneFlags) (r *tune.Result, err error) {
+func runTrials(ctx context.Context, a *app.App, t *tune.Tuner, f *tuneFlags) (r *tune.Result, err error) {
 	run := func(ctx context.Context, c control.API, self *identity.Source) error {
 		defer t.View.Close()
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
 		go t.View.Board.WatchCluster(ctx, c)
-		t.OwnCheckpoints = t.OwnCheckpoints && !isSubmitter(self)
+		t.OwnCheckpoints = t.OwnCheckpoints && !app.IsSubmitter(self)
 		return t.Run(ctx, tune.Cluster{Control: c, Export: func(ctx context.Context, s *proto.JobStatus, dir string) error {
 			if t.Shared && !t.OwnCheckpoints && trained.FinalCheckpoint(s) != "" { // a colleague's job may have the servers by now
 				return tune.ExportCheckpoint(ctx, s, dir)
 			}
-			_, err := a.exportServers(ctx, c, self, s, dir, func(float64) {})
+			_, err := a.ExportServers(ctx, c, self, s, dir, func(float64) {})
 			return err
 		}})
 	}
@@ -251,9 +253,9 @@ func (a *app) runTrials(ctx context.Context, t *tune.Tuner, f *tuneFlags) (r *tu
 	switch {
 	case !t.Wanted():
 	case t.Shared:
-		err = a.withServers(&f.control, "", func(c control.API, self *identity.Source) error { return run(ctx, c, self) })
+		err = a.WithServers(&f.control, "", func(c control.API, self *identity.Source) error { return run(ctx, c, self) })
 	default:
-		cpu, err = a.tuneLocally(ctx, t, f, run)
+		cpu, err = tuneLocally(ctx, a, t, f, run)
 	}
 	if err != nil {
 		return nil, err
@@ -269,7 +271,7 @@ func (a *app) runTrials(ctx context.Context, t *tune.Tuner, f *tuneFlags) (r *tu
 }
 
 // tuneLocally calls run with a cluster in the working directory, and returns the CPU seconds by role.
-func (a *app) tuneLocally(ctx context.Context, t *tune.Tuner, f *tuneFlags, run func(context.Context, control.API, *identity.Source) error) (map[string]float64, error) {
+func tuneLocally(ctx context.Context, a *app.App, t *tune.Tuner, f *tuneFlags, run func(context.Context, control.API, *identity.Source) error) (map[string]float64, error) {
 	if err := process.CheckOpenFiles(); err != nil {
 		return nil, err
 	}
@@ -277,12 +279,12 @@ func (a *app) tuneLocally(ctx context.Context, t *tune.Tuner, f *tuneFlags, run 
 	if err != nil {
 		return nil, err
 	}
-	f.insecure = f.control.security.insecure
-	cpu, err := a.onLocalCluster(ctx, j, t.Dir, a.clusterOptions(j, &f.runFlags), t.View.Board.Restarted, func(ctx context.Context, c train.Cluster, control control.API) error {
+	f.insecure = f.control.Security.Insecure
+	cpu, err := onLocalCluster(ctx, a, j, t.Dir, clusterOptions(a, j, &f.runFlags), t.View.Board.Restarted, func(ctx context.Context, c train.Cluster, control control.API) error {
 		return run(ctx, control, c.Identity())
 	})
-	if exitCode(err) == exitFailed {
-		err = a.explainFailure(err, t.Dir)
+	if app.ExitCode(err) == app.ExitFailed {
+		err = explainFailure(a, err, t.Dir)
 	}
 	return cpu, err
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/licenses"
 	"github.com/fathom-train/fathom/proto/version"
 )
@@ -12,9 +13,9 @@ import (
 // release is the number that CHANGELOG.md has for this source. Between releases, it is that of the next one with "-dev".
 const release = "0.10-dev"
 
-func (a *app) newVersion() *cobra.Command {
+func newVersion(a *app.App) *cobra.Command {
 	var (
-		o   output
+		o   app.Output
 		all bool
 	)
 	cmd := &cobra.Command{
@@ -27,15 +28,15 @@ func (a *app) newVersion() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				_, err = a.out.Write(text)
+				_, err = a.Out.Write(text)
 				return err
 			}
-			if err := checkCPU(); err != nil {
+			if err := app.CheckCPU(); err != nil {
 				return err
 			}
 			v := version.Read()
-			if o == outputJSON {
-				return writeJSON(a.out, struct {
+			if o == app.OutputJSON {
+				return app.WriteJSON(a.Out, struct {
 					version.Info
 					Release string `json:"release"`
 				}{v, release})
@@ -44,11 +45,11 @@ func (a *app) newVersion() *cobra.Command {
 			if v.Revision != "" {
 				text += " (" + v.Revision + ")"
 			}
-			_, err := fmt.Fprintf(a.out, "%s, release %s, %s, %s, cpu path %s\n", text, release, v.Go, v.Platform, v.CPU)
+			_, err := fmt.Fprintf(a.Out, "%s, release %s, %s, %s, cpu path %s\n", text, release, v.Go, v.Platform, v.CPU)
 			return err
 		},
 	}
-	o.add(cmd)
+	o.Add(cmd)
 	cmd.Flags().BoolVar(&all, "licenses", false, "print the licenses of the libraries in the binary instead")
 	return cmd
 }

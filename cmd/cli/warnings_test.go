@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/cmd/cli/internal/cluster"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/report"
 )
@@ -32,13 +34,13 @@ func eventTexts(t *testing.T, stderr, kind string) (texts []string) {
 func TestJSONOutputHasEveryWarningAsAnEvent(t *testing.T) {
 	t.Parallel()
 	a, _, errs := newTestApp(t, nil)
-	a.outputFlag = &pflag.Flag{Value: new(outputJSON)}
-	a.tellGuesses([]string{"numbers: price", "warning: a doubt"})
-	a.warningLog().With("file", "a.csv").Warn("skip bad record", "number", 1)
-	a.warningLog().Info("open the file")
+	a.OutputFlag = &pflag.Flag{Value: new(app.OutputJSON)}
+	a.TellGuesses([]string{"numbers: price", "warning: a doubt"})
+	a.WarningLog().With("file", "a.csv").Warn("skip bad record", "number", 1)
+	a.WarningLog().Info("open the file")
 	seed := &report.Result{Warnings: []string{"of the \"scores\"\n"}, Notices: []dataset.Notice{{Field: "tags", Text: "of the data"}}}
 	seed.Gate = &report.Verdict{Passed: true, Notes: []string{"the models are compared before the final stage", "of the gate"}}
-	if err := a.printResult(outputJSON, seed); err != nil {
+	if err := cluster.PrintResult(a, app.OutputJSON, seed); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{"a doubt", "skip bad record: file=a.csv number=1", "of the \"scores\"\n", "field tags: of the data", "of the gate"}

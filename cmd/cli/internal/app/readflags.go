@@ -1,0 +1,53 @@
+package app
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fathom-train/fathom/proto/job"
+)
+
+// ReadFlags says how files are read that differ from those of the training; what is empty
+// is as there, or as the files themselves tell.
+type ReadFlags struct {
+	Format, Delimiter, Quotes, Encoding, Decimal string
+	// header is nil unless --no-header was given.
+	header *bool
+}
+
+// Apply changes how d reads its files.
+func (r *ReadFlags) Apply(d *job.Data) {
+	if r.Format != "" && r.Format != d.Format {
+		d.Format, d.Delimiter, d.Quotes, d.Decimal, d.Header = r.Format, "", "", "", nil
+	}
+	if r.header != nil && (!*r.header || d.Format == "" || job.FormatNamed(d.Format).Delimiter != "") {
+		d.Header = r.header
+	}
+	d.Delimiter, d.Quotes, d.Encoding = cmp.Or(r.Delimiter, d.Delimiter), cmp.Or(r.Quotes, d.Quotes), cmp.Or(r.Encoding, d.Encoding)
+	d.Decimal = cmp.Or(r.Decimal, d.Decimal)
+}
+
+func (r *ReadFlags) Add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&r.Format, "format", "", "format of the files: "+strings.Join(job.FormatNames(job.Format.Files), ", ")+" (default: detected)")
+	cmd.Flags().StringVar(&r.Delimiter, "delimiter", "", "delimiter of csv files (default: detected)")
+	cmd.Flags().StringVar(&r.Quotes, "quotes", "", "quotes of csv and tsv files: double, backslash, none or auto")
+	cmd.Flags().StringVar(&r.Decimal, "decimal", "", "decimal separator of csv and tsv files: . or ,")
+	cmd.Flags().StringVar(&r.Encoding, "encoding", "", "encoding of text files, such as windows-1252")
+	cmd.Flags().VarPF(noHeader{r}, "no-header", "", "csv and tsv files begin with a record, not with the names of the columns; =false says that they have names").NoOptDefVal = "true"
+}
+
+// noHeader is a boolean flag whose false differs from leaving it out.
+type noHeader struct{ *ReadFlags }
+
+func (f noHeader) String() string   { return strconv.FormatBool(f.header != nil && !*f.header) }
+func (f noHeader) Type() string     { return "bool" }
+func (f noHeader) IsBoolFlag() bool { return true }
+
+func (f noHeader) Set(text string) error {
+	none, err := strconv.ParseBool(text)
+	f.header = new(!none)
+	return err
+}

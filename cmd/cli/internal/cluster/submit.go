@@ -1,0 +1,126 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/cmd/internal/train"
+	"github.com/fathom-train/fathom/deploy/jobfile"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/bucket"
+)
+
+func NewSubmit(a *app.App) *cobra.Command {
+	var (
+		f     app.ControlFlags
+		flags app.JobFlags
+	)
+	cmd := &cobra.Command{
+		Use:   "submit JOB.yaml",
+		Short: "Submit a job to a running cluster and print its name",
+		Args:  cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := flags.CheckOnly(cmd, "keep-models", "new-only"); err != nil {
+				return err
+			}
+			if err := flags.FindModel(cmd.Context(), a.Warnf); err != nil {
+				return err
+			}
+			sets := flags.Settings()
+			if flags.Follow {
+				return submitFollowing(cmd.Context(), a, args[0], sets, &flags, &f)
+			}
+			s, err := a.SourceFor(args[0], sets, &flags)
+			if err != nil {
+				return err
+			}
+			a.TellGuesses(s.Guesses)
+			j, given, err := jobfile.Resolve(args[0], s.Text, s.Sets)
+			if err != nil {
+				return err
+			}
+			if flags.Publish != "" && len(j.PerSeed()) > 1 {
+				return fault.Input(errors.New("--publish takes one model, and spec.train.seeds trains several: give one seed"))
+			}
+			a.TellOf(j, jobfile.ClusterNotices(j, given, true)) // a job without a place is refused
+			return a.WithControl(&f, func(c control.API) error {
+				for _, one := range j.PerSeed() {
+					if err := submitJob(cmd.Context(), a, c, train.OnStandingCluster(one, given), flags.Publish, f.Output); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
+		},
+	}
+	f.Add(cmd)
+	flags.Add(cmd, app.FromAnywhere, "directory or "+app.PublishesJobs)
+	return cmd
+}
+
+// submitFollowing lets a running cluster follow the files of a job.
+func submitFollowing(ctx context.Context, a *app.App, path string, sets []string, flags *app.JobFlags, f *app.ControlFlags) error {
+	if flags.Publish == "" {
+		return fault.Input(errors.New("--follow needs --publish: a directory or URL that the coordinator and the servers reach"))
+	}
+	s, err := a.SourceFor(path, sets, flags)
+	if err != nil {
+		return err
+	}
+	a.TellGuesses(s.Guesses)
+	what, _, err := flags.FollowJob(path, s, false)
+	if err != nil {
+		return err
+	}
+	if err := s.KeepGuesses(ctx, what.GetModels()); err != nil {
+		return err
+	}
+	return a.WithControl(f, func(c control.API) error {
+		told, err := c.Follow(ctx, &proto.FollowRequest{Begin: what})
+		if err != nil {
+			return err
+		}
+		return printFollower(a, f.Output, told, "")
+	})
+}
+
+// submitJob hands over one job and prints its name.
+func submitJob(ctx context.Context, a *app.App, c control.API, j *job.Job, models string, o app.Output) error {
+	if models != "" && !bucket.IsURL(models) {
+		var err error
+		if models, err = filepath.Abs(models); err != nil {
+			return err
+		}
+	}
+	name, err := enqueue(ctx, a, c, &proto.SubmitRequest{Spec: j.JSON(), Publish: models})
+	if err != nil {
+		return err
+	}
+	if o == app.OutputJSON {
+		return app.WriteJSON(a.Out, map[string]string{"job": name})
+	}
+	_, err = fmt.Fprintln(a.Out, name)
+	return err
+}
+
+// enqueue submits a job whose model is to be kept, and prints the coordinator's warnings.
+func enqueue(ctx context.Context, a *app.App, c control.API, request *proto.SubmitRequest) (name string, err error) {
+	request.Keep = true
+	reply, err := control.Enqueue(ctx, c, request)
+	if err != nil {
+		return "", err
+	}
+	a.Warn(reply.GetWarnings()...)
+	if reply.GetPublish() != request.GetPublish() {
+		return "", fmt.Errorf("job %s is submitted, but its coordinator is too old to publish it: export the model when it is done, or upgrade the cluster", reply.GetJob())
+	}
+	return reply.GetJob(), nil
+}
