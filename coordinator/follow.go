@@ -45,9 +45,9 @@ const ModelsMax = follower.ModelsMax
 // ErrModelInUse is returned by Surroundings.Remove for a model that has to stay, such as one with a label.
 var ErrModelInUse = follower.ErrModelInUse
 
-// Delegate is for Surroundings and Publishers, with the context that they were given: it has the errand done on a worker
+// Delegate is for Surroundings and Publishers, with the context that they were given: it has the remote task done on a worker
 // or a server, if the model is large. Afterwards the caller does whatever is left of it.
-func Delegate(ctx context.Context, e *proto.Errand) { remote.Delegate(ctx, e) }
+func Delegate(ctx context.Context, e *proto.RemoteTask) { remote.Delegate(ctx, e) }
 
 // Following reports what the cluster follows.
 func (c *controlService) Following(ctx context.Context, _ *proto.FollowingRequest) (*proto.Follower, error) {

@@ -20,9 +20,9 @@ type host struct{ l *leader }
 // load sets up continuous training for a new leader.
 func (h host) load(ctx context.Context, s *Service) (err error) {
 	l, term := h.l, uint64(h.l.rights.Term())
-	l.errands = remote.Errands{Runners: h.runners, Ordered: l.poke, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
-	l.publication = follower.Publication{Cluster: h, Publisher: s.publisher, Errands: &l.errands, Log: l.log, Job: s.publishedJob, Written: s.written, Models: s.models, Term: term}
-	l.follower, err = follower.Load(ctx, follower.Config{Cluster: h, Surroundings: s.surroundings, Errands: &l.errands, Log: l.log,
+	l.dispatcher = remote.Dispatcher{Runners: h.runners, Ordered: l.poke, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
+	l.publication = follower.Publication{Cluster: h, Publisher: s.publisher, Dispatcher: &l.dispatcher, Log: l.log, Job: s.publishedJob, Written: s.written, Models: s.models, Term: term}
+	l.follower, err = follower.Load(ctx, follower.Config{Cluster: h, Surroundings: s.surroundings, Dispatcher: &l.dispatcher, Log: l.log,
 		Prefix: l.keys.cluster, Identity: l.identity, ChainedRows: s.chainedRows, AwaitsFile: s.follows != nil}, s.store)
 	return err
 }
@@ -83,7 +83,7 @@ func (h host) runners() (all []remote.Runner) {
 	defer h.l.mu.Unlock()
 	now := time.Now()
 	for _, n := range slices.Concat(h.l.live(rolePS, now), h.l.live(roleWorker, now)) {
-		if r := n.report.GetErrand(); r != nil && !n.report.GetLeaving() {
+		if r := n.report.GetRemoteTask(); r != nil && !n.report.GetLeaving() {
 			all = append(all, remote.Runner{Name: n.name, Worker: n.role == roleWorker, Incarnation: n.incarnation, Done: r.GetId(), Error: r.GetError(), Avoided: n.avoided(now)})
 		}
 	}

@@ -99,7 +99,7 @@ func (l *leader) tendFrontier(ctx context.Context) {
 		j := cmp.Or(s.run.measured, s.run.job) // that of a final stage would pass for a warm start
 		trained := time.Duration(s.run.position.status.GetTrainSeconds()) * time.Second
 		l.side.Go(func() {
-			team := l.errands.NewTeam(ctx, s.location, trained)
+			team := l.dispatcher.NewTeam(ctx, s.location, trained)
 			var found []byte
 			err := stored.With(ctx, s.location, func(b checkpoint.Bucket) error {
 				m, err := checkpoint.ReadManifest(ctx, b, "")

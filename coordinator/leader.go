@@ -71,7 +71,7 @@ type leader struct {
 	// These have locks of their own.
 	follower    *follower.Manager
 	publication follower.Publication
-	errands     remote.Errands
+	dispatcher  remote.Dispatcher
 
 	// writing serialises commits; it is taken before mu.
 	writing sync.Mutex

@@ -158,8 +158,8 @@ func (l *leader) take(n *node, r *proto.NodeReport, now time.Time) {
 	}
 	n.report, n.heard, n.address = r, now, r.GetAddress()
 	l.metrics.reports.WithLabelValues(n.role).Inc()
-	if r.GetErrand().GetId() != before.GetErrand().GetId() {
-		l.errands.Reported()
+	if r.GetRemoteTask().GetId() != before.GetRemoteTask().GetId() {
+		l.dispatcher.Reported()
 	}
 	if why := r.GetDiskFull(); why != "" {
 		l.avoid(n, why, false, now)

@@ -95,7 +95,7 @@ func (l *leader) refreshOrders(now time.Time) {
 		if want == nil {
 			continue
 		}
-		want.Errand = l.errands.Of(n.name)
+		want.RemoteTask = l.dispatcher.Of(n.name)
 		// Comparing the bytes takes a fraction of the time of pb.Equal. An order that cannot be encoded fails when it is sent.
 		var err error
 		if l.encoded, err = (pb.MarshalOptions{Deterministic: true}).MarshalAppend(l.encoded[:0], want); err == nil && n.order != nil && bytes.Equal(l.encoded, n.encoded) {

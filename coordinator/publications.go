@@ -25,7 +25,7 @@ func (l *leader) tendPublications(ctx context.Context) {
 		}) {
 			continue
 		}
-		p := &follower.Publication{Cluster: host{l}, Publisher: l.publisher, Errands: &l.errands, Log: l.log, Term: uint64(l.rights.Term()),
+		p := &follower.Publication{Cluster: host{l}, Publisher: l.publisher, Dispatcher: &l.dispatcher, Log: l.log, Term: uint64(l.rights.Term()),
 			Job: e.name, Number: e.number, Models: e.submitted.Publish, Written: e.submitted.Written}
 		e.publication = p
 		l.side.Go(func() {

@@ -3611,8 +3611,8 @@ type NodeReport struct {
 	DiskFull   string `protobuf:"bytes,27,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`        // ps: why it takes no pushes; empty: it has room
 	MemoryFull bool   `protobuf:"varint,28,opt,name=memory_full,json=memoryFull,proto3" json:"memory_full,omitempty"` // ps: it has just refused a push for want of memory
 	Leaving    bool   `protobuf:"varint,29,opt,name=leaving,proto3" json:"leaving,omitempty"`                         // worker: it ends as soon as it has no lanes
-	// errand is how far the ordered errand is; absent: the node runs none.
-	Errand        *ErrandReport `protobuf:"bytes,60,opt,name=errand,proto3" json:"errand,omitempty"`
+	// remote_task is how far the ordered remote task is; absent: the node runs none.
+	RemoteTask    *RemoteTaskReport `protobuf:"bytes,60,opt,name=remote_task,json=remoteTask,proto3" json:"remote_task,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3780,16 +3780,16 @@ func (x *NodeReport) GetLeaving() bool {
 	return false
 }
 
-func (x *NodeReport) GetErrand() *ErrandReport {
+func (x *NodeReport) GetRemoteTask() *RemoteTaskReport {
 	if x != nil {
-		return x.Errand
+		return x.RemoteTask
 	}
 	return nil
 }
 
-// Errand is work on a whole model that a node does for the coordinator. It only adds files to a store, which the
+// RemoteTask is work on a whole model that a node does for the coordinator. It only adds files to a store, which the
 // coordinator then finds there, so it may be repeated or come late.
-type Errand struct {
+type RemoteTask struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Id         string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Checkpoint string                 `protobuf:"bytes,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // of the model
@@ -3798,7 +3798,7 @@ type Errand struct {
 	Name string     `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	Job  *JobStatus `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
 	Once bool       `protobuf:"varint,6,opt,name=once,proto3" json:"once,omitempty"` // the job is not a follower's
-	// An errand with these two fields, and no others, fails unless the files below the location match their checksums.
+	// A remote task with these two fields, and no others, fails unless the files below the location match their checksums.
 	VerifyLocation string        `protobuf:"bytes,7,opt,name=verify_location,json=verifyLocation,proto3" json:"verify_location,omitempty"`
 	VerifyFiles    []*StoredFile `protobuf:"bytes,8,rep,name=verify_files,json=verifyFiles,proto3" json:"verify_files,omitempty"`
 	// JSON: a task of a serving budget's search, whose files are to be added to the checkpoint. It needs no other field but that.
@@ -3814,20 +3814,20 @@ type Errand struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Errand) Reset() {
-	*x = Errand{}
+func (x *RemoteTask) Reset() {
+	*x = RemoteTask{}
 	mi := &file_proto_coordinator_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Errand) String() string {
+func (x *RemoteTask) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Errand) ProtoMessage() {}
+func (*RemoteTask) ProtoMessage() {}
 
-func (x *Errand) ProtoReflect() protoreflect.Message {
+func (x *RemoteTask) ProtoReflect() protoreflect.Message {
 	mi := &file_proto_coordinator_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -3839,96 +3839,96 @@ func (x *Errand) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Errand.ProtoReflect.Descriptor instead.
-func (*Errand) Descriptor() ([]byte, []int) {
+// Deprecated: Use RemoteTask.ProtoReflect.Descriptor instead.
+func (*RemoteTask) Descriptor() ([]byte, []int) {
 	return file_proto_coordinator_proto_rawDescGZIP(), []int{38}
 }
 
-func (x *Errand) GetId() string {
+func (x *RemoteTask) GetId() string {
 	if x != nil {
 		return x.Id
 	}
 	return ""
 }
 
-func (x *Errand) GetCheckpoint() string {
+func (x *RemoteTask) GetCheckpoint() string {
 	if x != nil {
 		return x.Checkpoint
 	}
 	return ""
 }
 
-func (x *Errand) GetModels() string {
+func (x *RemoteTask) GetModels() string {
 	if x != nil {
 		return x.Models
 	}
 	return ""
 }
 
-func (x *Errand) GetName() string {
+func (x *RemoteTask) GetName() string {
 	if x != nil {
 		return x.Name
 	}
 	return ""
 }
 
-func (x *Errand) GetJob() *JobStatus {
+func (x *RemoteTask) GetJob() *JobStatus {
 	if x != nil {
 		return x.Job
 	}
 	return nil
 }
 
-func (x *Errand) GetOnce() bool {
+func (x *RemoteTask) GetOnce() bool {
 	if x != nil {
 		return x.Once
 	}
 	return false
 }
 
-func (x *Errand) GetVerifyLocation() string {
+func (x *RemoteTask) GetVerifyLocation() string {
 	if x != nil {
 		return x.VerifyLocation
 	}
 	return ""
 }
 
-func (x *Errand) GetVerifyFiles() []*StoredFile {
+func (x *RemoteTask) GetVerifyFiles() []*StoredFile {
 	if x != nil {
 		return x.VerifyFiles
 	}
 	return nil
 }
 
-func (x *Errand) GetCandidate() []byte {
+func (x *RemoteTask) GetCandidate() []byte {
 	if x != nil {
 		return x.Candidate
 	}
 	return nil
 }
 
-func (x *Errand) GetSortRange() uint32 {
+func (x *RemoteTask) GetSortRange() uint32 {
 	if x != nil && x.SortRange != nil {
 		return *x.SortRange
 	}
 	return 0
 }
 
-func (x *Errand) GetContest() []byte {
+func (x *RemoteTask) GetContest() []byte {
 	if x != nil {
 		return x.Contest
 	}
 	return nil
 }
 
-func (x *Errand) GetReview() []byte {
+func (x *RemoteTask) GetReview() []byte {
 	if x != nil {
 		return x.Review
 	}
 	return nil
 }
 
-func (x *Errand) GetFence() *Fence {
+func (x *RemoteTask) GetFence() *Fence {
 	if x != nil {
 		return x.Fence
 	}
@@ -3995,28 +3995,28 @@ func (x *StoredFile) GetSha256() string {
 	return ""
 }
 
-type ErrandReport struct {
+type RemoteTaskReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // of the errand that has ended; empty: none has
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // of the remote task that has ended; empty: none has
 	Error         string                 `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ErrandReport) Reset() {
-	*x = ErrandReport{}
+func (x *RemoteTaskReport) Reset() {
+	*x = RemoteTaskReport{}
 	mi := &file_proto_coordinator_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ErrandReport) String() string {
+func (x *RemoteTaskReport) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ErrandReport) ProtoMessage() {}
+func (*RemoteTaskReport) ProtoMessage() {}
 
-func (x *ErrandReport) ProtoReflect() protoreflect.Message {
+func (x *RemoteTaskReport) ProtoReflect() protoreflect.Message {
 	mi := &file_proto_coordinator_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4028,19 +4028,19 @@ func (x *ErrandReport) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ErrandReport.ProtoReflect.Descriptor instead.
-func (*ErrandReport) Descriptor() ([]byte, []int) {
+// Deprecated: Use RemoteTaskReport.ProtoReflect.Descriptor instead.
+func (*RemoteTaskReport) Descriptor() ([]byte, []int) {
 	return file_proto_coordinator_proto_rawDescGZIP(), []int{40}
 }
 
-func (x *ErrandReport) GetId() string {
+func (x *RemoteTaskReport) GetId() string {
 	if x != nil {
 		return x.Id
 	}
 	return ""
 }
 
-func (x *ErrandReport) GetError() string {
+func (x *RemoteTaskReport) GetError() string {
 	if x != nil {
 		return x.Error
 	}
@@ -5200,8 +5200,8 @@ type NodeOrder struct {
 	// groups that are not listed must stay on the disk.
 	Keep bool `protobuf:"varint,5,opt,name=keep,proto3" json:"keep,omitempty"`
 	// relievable: a larger server can take over replicas, so pushes that do not fit wait for that, and do not fail the job.
-	Relievable    bool    `protobuf:"varint,6,opt,name=relievable,proto3" json:"relievable,omitempty"`
-	Errand        *Errand `protobuf:"bytes,60,opt,name=errand,proto3" json:"errand,omitempty"`
+	Relievable    bool        `protobuf:"varint,6,opt,name=relievable,proto3" json:"relievable,omitempty"`
+	RemoteTask    *RemoteTask `protobuf:"bytes,60,opt,name=remote_task,json=remoteTask,proto3" json:"remote_task,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5278,9 +5278,9 @@ func (x *NodeOrder) GetRelievable() bool {
 	return false
 }
 
-func (x *NodeOrder) GetErrand() *Errand {
+func (x *NodeOrder) GetRemoteTask() *RemoteTask {
 	if x != nil {
-		return x.Errand
+		return x.RemoteTask
 	}
 	return nil
 }
@@ -7366,7 +7366,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04rows\x18\x02 \x01(\x04R\x04rows\x12\x1c\n" +
 	"\tpositives\x18\x03 \x01(\x01R\tpositives\x12\x16\n" +
 	"\x06merged\x18\x04 \x01(\x04R\x06merged\x12\x12\n" +
-	"\x04seen\x18\x05 \x01(\bR\x04seen\"\x97\x05\n" +
+	"\x04seen\x18\x05 \x01(\bR\x04seen\"\xa4\x05\n" +
 	"\n" +
 	"NodeReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
@@ -7389,9 +7389,11 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\tdisk_full\x18\x1b \x01(\tR\bdiskFull\x12\x1f\n" +
 	"\vmemory_full\x18\x1c \x01(\bR\n" +
 	"memoryFull\x12\x18\n" +
-	"\aleaving\x18\x1d \x01(\bR\aleaving\x12/\n" +
-	"\x06errand\x18< \x01(\v2\x17.fathom.v1.ErrandReportR\x06errand\"\xae\x03\n" +
-	"\x06Errand\x12\x0e\n" +
+	"\aleaving\x18\x1d \x01(\bR\aleaving\x12<\n" +
+	"\vremote_task\x18< \x01(\v2\x1b.fathom.v1.RemoteTaskReportR\n" +
+	"remoteTask\"\xb2\x03\n" +
+	"\n" +
+	"RemoteTask\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
 	"checkpoint\x18\x02 \x01(\tR\n" +
@@ -7414,8 +7416,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"StoredFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12\x16\n" +
-	"\x06sha256\x18\x03 \x01(\tR\x06sha256\"4\n" +
-	"\fErrandReport\x12\x0e\n" +
+	"\x06sha256\x18\x03 \x01(\tR\x06sha256\"8\n" +
+	"\x10RemoteTaskReport\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\"\x85\x06\n" +
 	"\vGroupReport\x12\x10\n" +
@@ -7539,7 +7541,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05local\x18\x03 \x01(\bR\x05local\x12\x14\n" +
 	"\x05cause\x18\n" +
 	" \x01(\tR\x05cause\x12\x12\n" +
-	"\x04file\x18\v \x01(\tR\x04file\"\xff\x01\n" +
+	"\x04file\x18\v \x01(\tR\x04file\"\x8c\x02\n" +
 	"\tNodeOrder\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12-\n" +
 	"\x06groups\x18\x02 \x03(\v2\x15.fathom.v1.GroupOrderR\x06groups\x12.\n" +
@@ -7548,8 +7550,9 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04keep\x18\x05 \x01(\bR\x04keep\x12\x1e\n" +
 	"\n" +
 	"relievable\x18\x06 \x01(\bR\n" +
-	"relievable\x12)\n" +
-	"\x06errand\x18< \x01(\v2\x11.fathom.v1.ErrandR\x06errand\"u\n" +
+	"relievable\x126\n" +
+	"\vremote_task\x18< \x01(\v2\x15.fathom.v1.RemoteTaskR\n" +
+	"remoteTask\"u\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x18\n" +
@@ -7826,9 +7829,9 @@ var file_proto_coordinator_proto_goTypes = []any{
 	(*RoleUsage)(nil),         // 39: fathom.v1.RoleUsage
 	(*SplitInfo)(nil),         // 40: fathom.v1.SplitInfo
 	(*NodeReport)(nil),        // 41: fathom.v1.NodeReport
-	(*Errand)(nil),            // 42: fathom.v1.Errand
+	(*RemoteTask)(nil),        // 42: fathom.v1.RemoteTask
 	(*StoredFile)(nil),        // 43: fathom.v1.StoredFile
-	(*ErrandReport)(nil),      // 44: fathom.v1.ErrandReport
+	(*RemoteTaskReport)(nil),  // 44: fathom.v1.RemoteTaskReport
 	(*GroupReport)(nil),       // 45: fathom.v1.GroupReport
 	(*CheckpointReport)(nil),  // 46: fathom.v1.CheckpointReport
 	(*CheckpointFile)(nil),    // 47: fathom.v1.CheckpointFile
@@ -7893,10 +7896,10 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	38, // 29: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
 	45, // 30: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
 	49, // 31: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
-	44, // 32: fathom.v1.NodeReport.errand:type_name -> fathom.v1.ErrandReport
-	27, // 33: fathom.v1.Errand.job:type_name -> fathom.v1.JobStatus
-	43, // 34: fathom.v1.Errand.verify_files:type_name -> fathom.v1.StoredFile
-	73, // 35: fathom.v1.Errand.fence:type_name -> fathom.v1.Fence
+	44, // 32: fathom.v1.NodeReport.remote_task:type_name -> fathom.v1.RemoteTaskReport
+	27, // 33: fathom.v1.RemoteTask.job:type_name -> fathom.v1.JobStatus
+	43, // 34: fathom.v1.RemoteTask.verify_files:type_name -> fathom.v1.StoredFile
+	73, // 35: fathom.v1.RemoteTask.fence:type_name -> fathom.v1.Fence
 	37, // 36: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
 	46, // 37: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
 	48, // 38: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
@@ -7914,7 +7917,7 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	52, // 50: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
 	58, // 51: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
 	69, // 52: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
-	42, // 53: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
+	42, // 53: fathom.v1.NodeOrder.remote_task:type_name -> fathom.v1.RemoteTask
 	1,  // 54: fathom.v1.Member.role:type_name -> fathom.v1.Role
 	57, // 55: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
 	61, // 56: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema

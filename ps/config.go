@@ -33,8 +33,8 @@ type Config struct {
 	// DataRoot is where this machine has the job's data, of which a server reads vectors only; empty:
 	// where the job says.
 	DataRoot string
-	// Errands exports models and runs the publishing gate for the coordinator; nil: the server does neither.
-	Errands func(context.Context, *proto.Errand) error
+	// RemoteTasks exports models and runs the publishing gate for the coordinator; nil: the server does neither.
+	RemoteTasks func(context.Context, *proto.RemoteTask) error
 	// ReadVectors reads the pretrained vectors of a field. Without it, a job that has such vectors fails.
 	ReadVectors func(ctx context.Context, d job.Data, field string, log *slog.Logger, each func(keys []shard.Key, vectors []float32) error) (job.FoundVectors, error)
 	// ReadShape reads the smaller model that a budget's search has cut out of the checkpoint with the given state hash.

@@ -91,7 +91,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, errors.Join(err, mux.Close(), unlock())
 	}
 	session := control.NewSession(cfg.Coordinators, cfg.Logger, cfg.dialOptions()...)
-	session.RunErrands(cfg.Errands)
+	session.RunRemoteTasks(cfg.RemoteTasks)
 	s := &Server{
 		cfg: cfg, mux: mux, unlock: unlock,
 		replicas:     replica.NewMetrics(cfg.Registerer),

@@ -50,11 +50,11 @@ type Config struct {
 	Registerer  prometheus.Registerer
 	// Tracer reports how long the parts of some steps take; nil: nobody wants to know.
 	Tracer *tracing.Tracer
-	// Errands exports models and runs the publishing gate for the coordinator; nil: the worker does neither.
-	Errands func(context.Context, *proto.Errand) error
+	// RemoteTasks exports models and runs the publishing gate for the coordinator; nil: the worker does neither.
+	RemoteTasks func(context.Context, *proto.RemoteTask) error
 	// StandIn is nil, except in the timed simulation.
 	StandIn trainer.StandIn
-	// Hold is nil, except in tests. It is called before every step, and with step 0 before every order and errand, and may wait.
+	// Hold is nil, except in tests. It is called before every step, and with step 0 before every order and remote task, and may wait.
 	Hold func(ctx context.Context, step uint64) error
 }
 
@@ -102,8 +102,8 @@ func New(cfg Config) (*Agent, error) {
 		orders:      make(chan *proto.NodeOrder, 1),
 		lanes:       map[int]*proto.LaneReport{},
 	}
-	if cfg.Errands != nil {
-		a.session.RunErrands(a.runErrand)
+	if cfg.RemoteTasks != nil {
+		a.session.RunRemoteTasks(a.runRemoteTask)
 	}
 	if cfg.Registerer != nil {
 		a.metrics = trainer.NewMetrics(cfg.Registerer)
@@ -111,11 +111,11 @@ func New(cfg Config) (*Agent, error) {
 	return a, nil
 }
 
-func (a *Agent) runErrand(ctx context.Context, e *proto.Errand) error {
+func (a *Agent) runRemoteTask(ctx context.Context, e *proto.RemoteTask) error {
 	if err := a.hold(ctx); err != nil {
 		return err
 	}
-	return a.cfg.Errands(ctx, e)
+	return a.cfg.RemoteTasks(ctx, e)
 }
 
 // hold lets a test delay work that is not a step.

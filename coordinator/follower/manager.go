@@ -16,7 +16,7 @@ import (
 type Config struct {
 	Cluster      Cluster
 	Surroundings Surroundings
-	Errands      *remote.Errands
+	Dispatcher   *remote.Dispatcher
 	Log          *slog.Logger
 	// Prefix is that of the cluster's keys, and Identity that of the store which has them.
 	Prefix, Identity string

@@ -39,10 +39,10 @@ const checkpointsFolder = "checkpoints"
 
 // Publication publishes the model of a single job.
 type Publication struct {
-	Cluster   Cluster
-	Publisher Publisher
-	Errands   *remote.Errands
-	Log       *slog.Logger
+	Cluster    Cluster
+	Publisher  Publisher
+	Dispatcher *remote.Dispatcher
+	Log        *slog.Logger
 	// Job is the job's name, and Models the model store. Without one nothing is published.
 	Job, Models string
 	// Number is that of a job that was submitted with a store. With 0, it is the newest job of the name: the one that the coordinator was started with.
@@ -179,7 +179,7 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 	if err := CheckModels(ctx, models); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(p.Errands.Offer(ctx), publishTimeout)
+	ctx, cancel := context.WithTimeout(p.Dispatcher.Offer(ctx), publishTimeout)
 	defer cancel()
 	from := e.Checkpoint
 	if from == "" { // it was trained before anybody asked for it to be published

@@ -12,8 +12,8 @@ import (
 type Reporter interface {
 	// Observe notes the status of a job that trains, for the curves of its report. It must not block.
 	Observe(s *proto.JobStatus)
-	// Report writes the result and the report of the errand's job beside its model, unless they are there.
-	Report(ctx context.Context, e *proto.Errand) error
+	// Report writes the result and the report of the remote task's job beside its model, unless they are there.
+	Report(ctx context.Context, e *proto.RemoteTask) error
 	// Findings returns proto.Publication.Findings for the model at a location.
 	Findings(ctx context.Context, model string) ([]byte, error)
 }
@@ -38,7 +38,7 @@ func (m *Manager) report(ctx context.Context, f *follower, link *chain.Link) err
 	if m.reporter == nil {
 		return nil
 	}
-	order := &proto.Errand{Checkpoint: link.Checkpoint, Models: f.record.Models, Name: link.Name()}
+	order := &proto.RemoteTask{Checkpoint: link.Checkpoint, Models: f.record.Models, Name: link.Name()}
 	err := m.commit(ctx, func(jobs Jobs) (_ *Write, err error) {
 		if e := jobs.Named(link.Job); e != nil && e.GetModelHash() == link.Hash {
 			order.Job, err = jobs.Status(e.Number)

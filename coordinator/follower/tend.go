@@ -70,7 +70,7 @@ func pauseAfter(ctx context.Context, err error) {
 
 // step runs one step of a round, with an end in time and with the context that remote.Delegate and StillOwner need.
 func (m *Manager) step(ctx context.Context, f *follower, do func(context.Context, *follower) error) error {
-	ctx, cancel := context.WithTimeout(m.Errands.Offer(ctx), publishTimeout)
+	ctx, cancel := context.WithTimeout(m.Dispatcher.Offer(ctx), publishTimeout)
 	defer cancel()
 	return do(m.asOwner(ctx, f), f)
 }

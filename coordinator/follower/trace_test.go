@@ -254,7 +254,7 @@ func (w *tracedWorld) restart([]string) {
 		w.stop()
 	}
 	ctx, cancel := context.WithCancel(w.t.Context())
-	cfg := Config{Cluster: w, Surroundings: w, Errands: &remote.Errands{Runners: func() []remote.Runner { return nil }}, Log: slog.New(warnings{w: w}), Prefix: "c", Identity: w.identity}
+	cfg := Config{Cluster: w, Surroundings: w, Dispatcher: &remote.Dispatcher{Runners: func() []remote.Runner { return nil }}, Log: slog.New(warnings{w: w}), Prefix: "c", Identity: w.identity}
 	m, err := Load(ctx, cfg, w.etcd)
 	w.must(err)
 	w.manager = m

@@ -335,7 +335,7 @@ func (w *tracedWorld) Merge(_ context.Context, order MergeOrder) (changed bool, 
 
 func (w *tracedWorld) Observe(*proto.JobStatus) {}
 
-func (w *tracedWorld) Report(_ context.Context, e *proto.Errand) error {
+func (w *tracedWorld) Report(_ context.Context, e *proto.RemoteTask) error {
 	if !w.brief {
 		w.say("store: report on %s", e.GetName())
 	}

@@ -14,10 +14,10 @@ import (
 // Team has the workers do the tasks of one serving budget's search. Those that the search waits for go first, and idle workers
 // take the ones that it expects. What is left goes along with these tasks, for the idle cores of their workers. It is for one goroutine.
 type Team struct {
-	errands    *Errands
+	dispatcher *Dispatcher
 	ctx        context.Context
 	checkpoint string
-	patience   time.Duration
+	timeout    time.Duration
 
 	expected []frontier.Task
 	running  map[frontier.Task]*attempt
@@ -41,8 +41,8 @@ type attempt struct {
 }
 
 // NewTeam returns one for the model of a checkpoint. A task may take as long as the training did. The caller closes it.
-func (e *Errands) NewTeam(ctx context.Context, checkpoint string, trained time.Duration) *Team {
-	return &Team{errands: e, ctx: ctx, checkpoint: checkpoint, patience: errandPatience + time.Minute + trained,
+func (d *Dispatcher) NewTeam(ctx context.Context, checkpoint string, trained time.Duration) *Team {
+	return &Team{dispatcher: d, ctx: ctx, checkpoint: checkpoint, timeout: baseTimeout + time.Minute + trained,
 		running: map[frontier.Task]*attempt{}, wake: make(chan struct{}, 1), tried: map[frontier.Task]bool{}, knows: map[frontier.Task]string{}}
 }
 
@@ -66,7 +66,7 @@ func (t *Team) Do(tasks []frontier.Task, done func()) error {
 			}
 			if a.err != nil {
 				if t.ctx.Err() == nil {
-					t.errands.Log.Warn("no worker has scored a candidate", "error", a.err)
+					t.dispatcher.Log.Warn("no worker has scored a candidate", "error", a.err)
 				}
 				return a.err
 			}
@@ -208,9 +208,9 @@ func (t *Team) giveUpAllBut(wanted []frontier.Task) {
 // idle lists the workers without a task, the avoided ones last.
 func (t *Team) idle() []Runner {
 	var sound, avoided []Runner
-	for _, w := range t.errands.Runners() {
+	for _, w := range t.dispatcher.Runners() {
 		switch {
-		case !w.Worker || t.busy(w.Name) || t.errands.Of(w.Name) != nil:
+		case !w.Worker || t.busy(w.Name) || t.dispatcher.Of(w.Name) != nil:
 		case w.Avoided:
 			avoided = append(avoided, w)
 		default:
@@ -230,8 +230,8 @@ func (t *Team) begin(order frontier.Order, worker string) error {
 	t.running[a.task] = a
 	go func() {
 		var took time.Duration
-		a.doneBy, took, a.err = t.errands.runOn(ctx, &proto.Errand{Checkpoint: t.checkpoint, Candidate: text}, worker, t.patience)
-		t.errands.Log.Debug("a task of the search has ended", "task", string(text), "worker", worker, "took", took, "error", a.err)
+		a.doneBy, took, a.err = t.dispatcher.runOn(ctx, &proto.RemoteTask{Checkpoint: t.checkpoint, Candidate: text}, worker, t.timeout)
+		t.dispatcher.Log.Debug("a task of the search has ended", "task", string(text), "worker", worker, "took", took, "error", a.err)
 		a.ended.Store(true)
 		select {
 		case t.wake <- struct{}{}:

@@ -28,13 +28,13 @@ type slowWorkers struct {
 
 func newSlowTeam(t *testing.T, names ...string) (*Team, *slowWorkers) {
 	w := &slowWorkers{names: names, since: map[string]time.Time{}, begun: map[frontier.Task][]string{}, orders: map[frontier.Task]frontier.Order{}}
-	e := &Errands{Log: slog.New(slog.DiscardHandler)}
-	e.Runners = func() (all []Runner) {
+	d := &Dispatcher{Log: slog.New(slog.DiscardHandler)}
+	d.Runners = func() (all []Runner) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		for _, name := range w.names {
 			r := Runner{Name: name, Worker: true, Avoided: strings.HasPrefix(name, "avoided")}
-			if order := e.Of(name); order != nil {
+			if order := d.Of(name); order != nil {
 				var task frontier.Order
 				if err := json.Unmarshal(order.GetCandidate(), &task); err != nil {
 					t.Error(err)
@@ -54,7 +54,7 @@ func newSlowTeam(t *testing.T, names ...string) (*Team, *slowWorkers) {
 		}
 		return all
 	}
-	return e.NewTeam(t.Context(), "checkpoint", time.Hour), w
+	return d.NewTeam(t.Context(), "checkpoint", time.Hour), w
 }
 
 func pointOf(cuts string, loss float64) frontier.Task {
@@ -114,7 +114,7 @@ func TestAPointThatWasExpectedInVainIsGivenUp(t *testing.T) {
 	})
 }
 
-func TestASoleWorkerGetsErrandsOnlyForWhatIsNeeded(t *testing.T) {
+func TestASoleWorkerGetsRemoteTasksOnlyForWhatIsNeeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		team, w := newSlowTeam(t, "a")
 		defer team.Close()
@@ -142,17 +142,17 @@ func TestCandidatesThatNoWorkerIsIdleForAreOfferedToOne(t *testing.T) {
 	})
 }
 
-func TestAReportEndsTheWaitForAnErrandAtOnce(t *testing.T) {
+func TestAReportEndsTheWaitForARemoteTaskAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var e Errands
+		var d Dispatcher
 		var ended atomic.Bool
 		go func() {
 			synctest.Wait()
 			ended.Store(true)
-			e.Reported()
+			d.Reported()
 		}()
 		began := time.Now()
-		e.await(t.Context(), ended.Load)
+		d.await(t.Context(), ended.Load)
 		if waited := time.Since(began); waited > 0 {
 			t.Errorf("it has waited for %v", waited)
 		}

@@ -29,7 +29,7 @@ func (r *Run) HeldWithCheckpoint(version uint64, limit time.Duration) {
 	r.Logged("checkpoint is complete", limit)
 }
 
-// HeldWhen waits until something holds of the run, and looks before every step, order and errand of a worker. From
+// HeldWhen waits until something holds of the run, and looks before every step, order and remote task of a worker. From
 // then on the workers begin none of these.
 func (r *Run) HeldWhen(what string, limit time.Duration, holds func(context.Context) bool) (goOn func()) {
 	r.T.Helper()

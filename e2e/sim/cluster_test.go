@@ -67,7 +67,7 @@ type cluster struct {
 	// configure, if set, changes what else they are started with.
 	configure   func(*coordinator.Config)
 	chainedRows uint64
-	errands     func(context.Context, *proto.Errand) error // of the workers
+	remoteTasks func(context.Context, *proto.RemoteTask) error // of the workers
 	// relays decides in place of the estimate, for which the jobs of a simulation are too small.
 	relays atomic.Bool
 	// majorityLost says that a fault has taken most servers for good.
@@ -125,7 +125,7 @@ type process struct {
 // newCluster starts every node; stop must be called before the bubble ends.
 func newCluster(wrong *verdict, rng *rand.Rand, scratch string, log *slog.Logger, known *truth, s schedule, before ...func(*cluster)) *cluster {
 	c := &cluster{wrong: wrong, rng: rng, net: newNetwork(rng), memory: store.NewMemory(), log: log, scratch: scratch,
-		applied: newApplied(wrong), errands: runErrand, size: cmp.Or(s.size, usual)}
+		applied: newApplied(wrong), remoteTasks: runRemoteTask, size: cmp.Or(s.size, usual)}
 	c.calls = &calls{rng: rng, truth: known, wrong: wrong, twice: s.twice, late: s.late, lost: s.lost}
 	if s.has("replace") {
 		c.replaceAfter = replaceAfter
@@ -238,7 +238,7 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 		return s.Run, nil
 	case roleWorker:
 		options = append(options, grpc.WithUnaryInterceptor(c.calls.unary(n.name)))
-		cfg := worker.Config{Node: n.name, Coordinators: c.coordinators(), Logger: log, DialOptions: options, Errands: c.errands}
+		cfg := worker.Config{Node: n.name, Coordinators: c.coordinators(), Logger: log, DialOptions: options, RemoteTasks: c.remoteTasks}
 		if c.timing != nil {
 			c.timing.worker(&cfg)
 		}

@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -28,7 +27,7 @@ const (
 	shardTakenOver = "shards taken over in memory by the next job"
 	shardReread    = "shards of a next job read from checkpoints"
 	incremental    = "incremental checkpoints published"
-	errandRun      = "errands done"
+	remoteTaskRun  = "remote tasks done"
 )
 
 // following stands in for the data files and the model store of a follower. Each file arrives when the model of the
@@ -65,7 +64,7 @@ func (f *following) Remove(context.Context, string, string) error { return nil }
 
 // Publish reads the checkpoint with its bases, which must give its hash.
 func (f *following) Publish(ctx context.Context, models, name, from string) error {
-	coordinator.Delegate(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name})
+	coordinator.Delegate(ctx, &proto.RemoteTask{Checkpoint: from, Models: models, Name: name})
 	b, err := checkpoint.Open(ctx, from)
 	if err != nil {
 		return err
@@ -105,11 +104,11 @@ func (f *following) Publish(ctx context.Context, models, name, from string) erro
 	return nil
 }
 
-// runErrand takes a while, so that faults meet it.
-func runErrand(ctx context.Context, _ *proto.Errand) error {
+// runRemoteTask takes a while, so that faults meet it.
+func runRemoteTask(ctx context.Context, _ *proto.RemoteTask) error {
 	select {
 	case <-time.After(200 * time.Millisecond):
-		seen.add(errandRun, 1)
+		seen.add(remoteTaskRun, 1)
 	case <-ctx.Done():
 	}
 	return ctx.Err()
@@ -228,7 +227,7 @@ func TestFollowerUnderFaults(t *testing.T) {
 		t.Fatalf("undisturbed: %d shards were taken over and %d read, and %d checkpoints are incremental", taken, read, increments)
 	}
 	t.Cleanup(func() {
-		for _, what := range []string{shardTakenOver, shardReread, incremental, errandRun} {
+		for _, what := range []string{shardTakenOver, shardReread, incremental, remoteTaskRun} {
 			t.Log(seen.of(what), what)
 		}
 	})

@@ -39,7 +39,7 @@ func (v *volume) apply(ctx context.Context, a appliedJob) (outcome string) {
 	known.branches = true
 	dir := filepath.Join(v.dir, "..", "applied")
 	c := newCluster(v.wrong, v.rng, dir, v.log, known, schedule{}, func(c *cluster) {
-		c.errands = v.errands
+		c.remoteTasks = v.remoteTasks
 		c.configure = func(cfg *coordinator.Config) {
 			cfg.Submit, cfg.Publish, cfg.Publisher = j.JSON(), v.models, publish.New(2, a.force)
 		}

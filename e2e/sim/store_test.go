@@ -93,7 +93,7 @@ func onVolume(t *testing.T, seed uint64, files func(dir string) []string, test f
 		known, v := newTruth(), &volume{dir: dir, models: filepath.Join(dir, "models"), seen: map[string]published{}}
 		known.branches = true
 		newCluster(wrong, rand.New(&lockedSource{src: rand.NewPCG(seed, 0xfa)}), filepath.Join(dir, "files"), log, known, schedule{}, func(c *cluster) {
-			c.surroundings, c.errands = publish.New(0, false), new(finish.Shelf).Errand
+			c.surroundings, c.remoteTasks = publish.New(0, false), new(finish.Exporter).RunTask
 			c.chainedRows, v.cluster = 1, c
 			for _, change := range changes {
 				change(c)

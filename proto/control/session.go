@@ -24,10 +24,10 @@ var errSilent = fmt.Errorf("nothing was heard from the coordinator for %s", Sile
 
 // Session is one node's membership of the cluster.
 type Session struct {
-	log     *slog.Logger
-	route   *route
-	poke    chan struct{} // capacity 1: several pokes before a report are one
-	errands errands
+	log   *slog.Logger
+	route *route
+	poke  chan struct{} // capacity 1: several pokes before a report are one
+	tasks taskRunner
 
 	// Used by one goroutine at a time, the receiver of the current stream.
 	revision uint64 // of the newest order obeyed
@@ -49,15 +49,15 @@ func NewSession(addrs []string, log *slog.Logger, options ...grpc.DialOption) *S
 // return soon: an order to be worked off belongs to a goroutine of the caller.
 func (s *Session) Run(ctx context.Context, report func() *proto.NodeReport, obey func(*proto.NodeOrder)) error {
 	defer s.route.close()
-	defer s.errands.stop()
-	withErrand := func() *proto.NodeReport {
+	defer s.tasks.stop()
+	withTask := func() *proto.NodeReport {
 		r := report()
-		r.Errand = s.errands.report()
+		r.RemoteTask = s.tasks.report()
 		return r
 	}
 	obeyAll := func(o *proto.NodeOrder) {
 		obey(o)
-		s.errands.follow(ctx, o.GetErrand(), s.Poke)
+		s.tasks.follow(ctx, o.GetRemoteTask(), s.Poke)
 	}
 	var pace backoff
 	joined, lost := false, false
@@ -70,7 +70,7 @@ func (s *Session) Run(ctx context.Context, report func() *proto.NodeReport, obey
 			}
 			joined, lost = true, false
 		}
-		err := s.join(ctx, withErrand, obeyAll, welcome)
+		err := s.join(ctx, withTask, obeyAll, welcome)
 		if ctx.Err() != nil {
 			break
 		}

@@ -24,14 +24,14 @@ const (
 	rereadPauseMax       = 24 * time.Hour
 )
 
-// errandBytes is the least that is worth reading on another node.
-const errandBytes = 4 << 20
+// remoteBytes is the least that is worth reading on another node.
+const remoteBytes = 4 << 20
 
 // Verifier compares files with their checksums. It remembers the sound ones, so that checking the next checkpoint or model
 // of a chain reads only what is new, modified or due. The zero value is ready, and it is safe for concurrent use.
 type Verifier struct {
-	// Elsewhere, if set, may have another node do the reading with Verifier.Errand, and reports whether that has succeeded.
-	Elsewhere func(context.Context, *proto.Errand) bool
+	// Elsewhere, if set, may have another node do the reading with Verifier.RunTask, and reports whether that has succeeded.
+	Elsewhere func(context.Context, *proto.RemoteTask) bool
 	// trusted has a time for the location, the stamp and the checksum of a file.
 	trusted sync.Map
 }
@@ -58,8 +58,8 @@ func (v *Verifier) Verify(ctx context.Context, location string) (err error) {
 	return v.firstDamage(ctx, dir, files)
 }
 
-// Errand verifies the files that an errand names.
-func (v *Verifier) Errand(ctx context.Context, e *proto.Errand) error {
+// RunTask verifies the files that a remote task names.
+func (v *Verifier) RunTask(ctx context.Context, e *proto.RemoteTask) error {
 	var files []Base
 	for _, f := range e.GetVerifyFiles() {
 		files = append(files, Base{Name: f.GetName(), Bytes: f.GetBytes(), SHA256: f.GetSha256()})
@@ -93,11 +93,11 @@ func (v *Verifier) Damaged(ctx context.Context, location string, files []Base) (
 	}
 	key := func(f Base) any { return [...]string{location, f.Name, stamps[f.Name], f.SHA256} }
 	var due []Base
-	errand, size := &proto.Errand{VerifyLocation: location}, int64(0)
+	task, size := &proto.RemoteTask{VerifyLocation: location}, int64(0)
 	for _, f := range files {
 		if _, sound := v.trusted.Load(key(f)); !sound && !slices.Contains(due, f) {
 			due, size = append(due, f), size+f.Bytes
-			errand.VerifyFiles = append(errand.VerifyFiles, &proto.StoredFile{Name: f.Name, Bytes: f.Bytes, Sha256: f.SHA256})
+			task.VerifyFiles = append(task.VerifyFiles, &proto.StoredFile{Name: f.Name, Bytes: f.Bytes, Sha256: f.SHA256})
 		}
 	}
 	period := rereadPauseMax
@@ -105,7 +105,7 @@ func (v *Verifier) Damaged(ctx context.Context, location string, files []Base) (
 		period = min(period, time.Duration(size/rereadBytesPerSecond)*time.Second)
 	}
 	// Another node's failure is no verdict, since it may lack the volume.
-	sound := size >= errandBytes && v.Elsewhere != nil && v.Elsewhere(ctx, errand)
+	sound := size >= remoteBytes && v.Elsewhere != nil && v.Elsewhere(ctx, task)
 	bad := map[Base]error{}
 	for _, f := range due {
 		if !sound {

@@ -87,8 +87,8 @@ func TestCandidatesBeginOnlyWithIdleCoresAndMemory(t *testing.T) {
 func TestARightGuessGoesOnAndAWrongOneIsGivenUp(t *testing.T) {
 	withCrew(t, 5, func(t *testing.T, c *crew, s *slowScorer) {
 		began := time.Now()
-		errand, end := context.WithCancel(t.Context())
-		err := c.do(errand, work{awaited: named("a"), likely: named("BBB CC x"), cores: 16})
+		task, end := context.WithCancel(t.Context())
+		err := c.do(task, work{awaited: named("a"), likely: named("BBB CC x"), cores: 16})
 		end()
 		err = errors.Join(err, c.do(t.Context(), work{awaited: named("BBB"), cores: 16}))
 		if took, scored := time.Since(began), strings.Join(s.scored, " "); err != nil || took != 3*time.Second || scored != "BBB a" {

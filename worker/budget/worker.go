@@ -22,7 +22,7 @@ type Worker struct {
 	mu       sync.Mutex
 	open     *candidates
 	location string
-	// timers stop the crew and free the memory, unless another errand comes first.
+	// timers stop the crew and free the memory, unless another remote task comes first.
 	timers []*time.Timer
 	// busy is how long it has worked on the open model.
 	busy time.Duration
@@ -32,11 +32,11 @@ type Worker struct {
 // candidates of other workers, and would then prepare everything again.
 const idleMin, idleMax = 10 * time.Second, 2 * time.Minute
 
-// errandGap is how long the candidates that were begun beside an errand go on without another one. The search may have ended.
-const errandGap = time.Second
+// taskGap is how long the candidates that were begun beside a remote task go on without another one. The search may have ended.
+const taskGap = time.Second
 
-// Score adds the files of an errand's frontier.Task to its checkpoint. root is as in Options.
-func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error {
+// Score adds the files of a remote task's frontier.Task to its checkpoint. root is as in Options.
+func (w *Worker) Score(ctx context.Context, e *proto.RemoteTask, root string) error {
 	var order frontier.Order
 	if err := json.Unmarshal(e.GetCandidate(), &order); err != nil {
 		return err
@@ -49,7 +49,7 @@ func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error 
 	began := time.Now()
 	defer func() {
 		w.busy += time.Since(began)
-		w.timers = []*time.Timer{time.AfterFunc(errandGap, w.stop), time.AfterFunc(min(max(w.busy, idleMin), idleMax), w.Free)}
+		w.timers = []*time.Timer{time.AfterFunc(taskGap, w.stop), time.AfterFunc(min(max(w.busy, idleMin), idleMax), w.Free)}
 	}()
 	return trained.WithCheckpoint(ctx, e.GetCheckpoint(), func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
 		ctx := dataset.Snapshot(from.Snapshot).Pin(ctx)
@@ -67,7 +67,7 @@ func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error 
 	})
 }
 
-// turnTo makes the checkpoint at a location the open one. Its bucket stays open, because candidates outlast their errand.
+// turnTo makes the checkpoint at a location the open one. Its bucket stays open, because candidates outlast their remote task.
 func (w *Worker) turnTo(ctx context.Context, location, root, hash string) error {
 	if w.open != nil && w.location == location && w.open.store.Hash == hash {
 		return nil

@@ -12,12 +12,12 @@ import (
 )
 
 // Damage returns what is wrong with each of some models of a store, by name. The error is about reaching the store.
-func (h *Shelf) Damage(ctx context.Context, models string, of ...*artifact.Entry) (found map[string]error, err error) {
+func (x *Exporter) Damage(ctx context.Context, models string, of ...*artifact.Entry) (found map[string]error, err error) {
 	var files []checkpoint.Base
 	for _, e := range of {
 		files = append(files, e.Files()...)
 	}
-	bad, err := h.Verifier.Damaged(ctx, models, files)
+	bad, err := x.Verifier.Damaged(ctx, models, files)
 	found = map[string]error{}
 	for _, e := range of {
 		if e.Manifest == nil {
@@ -33,14 +33,14 @@ func (h *Shelf) Damage(ctx context.Context, models string, of ...*artifact.Entry
 }
 
 // Broken reports whether a store's model of a name is damaged or incomplete.
-func (h *Shelf) Broken(ctx context.Context, models, name string) (bool, error) {
+func (x *Exporter) Broken(ctx context.Context, models, name string) (bool, error) {
 	m, err := artifact.ManifestAt(ctx, checkpoint.Join(models, name))
 	if errors.Is(err, artifact.ErrDamaged) || errors.Is(err, artifact.ErrNone) {
 		return true, nil
 	} else if err != nil {
 		return false, err
 	}
-	found, err := h.Damage(ctx, models, &artifact.Entry{Name: name, Manifest: m})
+	found, err := x.Damage(ctx, models, &artifact.Entry{Name: name, Manifest: m})
 	return len(found) > 0, err
 }
 

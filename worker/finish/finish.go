@@ -1,5 +1,5 @@
 // Package finish has the steps that follow a training: the export within its budget, the publishing gate, and the explanation
-// of the model. A Model takes them in a directory, and a Shelf in a model store. Each may be repeated after an interruption.
+// of the model. A Model takes them in a directory, and an Exporter in a model store. Each may be repeated after an interruption.
 package finish
 
 import (

@@ -16,8 +16,8 @@ import (
 	"github.com/fathom-train/fathom/worker/untrained"
 )
 
-func TestAnErrandIsKnownByItsFields(t *testing.T) {
-	for want, e := range map[errandKind]*proto.Errand{
+func TestARemoteTaskIsKnownByItsFields(t *testing.T) {
+	for want, e := range map[taskKind]*proto.RemoteTask{
 		verifyFiles:  {VerifyLocation: "store/000001", Name: "000001"},
 		sortWeights:  {Checkpoint: "c", SortRange: new(uint32(0))},
 		searchBudget: {Checkpoint: "c", Candidate: []byte("{}")},

@@ -50,7 +50,7 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 			return next.record(ctx)
 		}
 	}
-	if err := p.admit(ctx, m, next, &proto.Errand{Checkpoint: from, Models: models, Job: s, Once: true}); err != nil {
+	if err := p.admit(ctx, m, next, &proto.RemoteTask{Checkpoint: from, Models: models, Job: s, Once: true}); err != nil {
 		return "", err
 	}
 	name, err := claim(ctx, models, result, next.spent)
@@ -64,10 +64,10 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 	if err := hashEntry(models, next.hash).begin(ctx); err != nil {
 		return "", err
 	}
-	if err := p.add(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name, Once: true}); err != nil {
+	if err := p.add(ctx, &proto.RemoteTask{Checkpoint: from, Models: models, Name: name, Once: true}); err != nil {
 		return "", err
 	}
-	if err := p.Report(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name, Job: s, Once: true}); err != nil {
+	if err := p.Report(ctx, &proto.RemoteTask{Checkpoint: from, Models: models, Name: name, Job: s, Once: true}); err != nil {
 		return "", err
 	}
 	if err := artifact.MoveNewest(ctx, models, func(current string) (string, error) {
@@ -88,7 +88,7 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 }
 
 // admit has the publishing gate judge a model, and returns a coordinator.HeldBack if the model must stay out of its store.
-func (p *Publisher) admit(ctx context.Context, m *finish.Model, next *successor, e *proto.Errand) error {
+func (p *Publisher) admit(ctx context.Context, m *finish.Model, next *successor, e *proto.RemoteTask) error {
 	var v *report.Verdict
 	var failure error
 	if m.Job.Gated() {

@@ -27,7 +27,7 @@ func (p *Publisher) Repair(ctx context.Context, models string, kept map[string]s
 			entries = append(entries, cmp.Or(e, &artifact.Entry{Name: name}))
 		}
 	}
-	found, err := p.shelf.Damage(ctx, models, entries...)
+	found, err := p.exporter.Damage(ctx, models, entries...)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func (p *Publisher) Repair(ctx context.Context, models string, kept map[string]s
 		}
 		why := errors.New("later models need its other files")
 		if !needed[e.Name] {
-			why = p.add(ctx, &proto.Errand{Checkpoint: kept[e.Name], Models: models, Name: e.Name})
+			why = p.add(ctx, &proto.RemoteTask{Checkpoint: kept[e.Name], Models: models, Name: e.Name})
 		}
 		switch {
 		case why == nil:

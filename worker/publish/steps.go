@@ -25,9 +25,9 @@ import (
 
 // Publisher is both the Surroundings and the Publisher of a coordinator.
 type Publisher struct {
-	keep  int
-	force bool
-	shelf finish.Shelf
+	keep     int
+	force    bool
+	exporter finish.Exporter
 
 	// mu guards the course of the job that was last seen training.
 	mu       sync.Mutex
@@ -42,17 +42,17 @@ var _ follower.Complete = (*Publisher)(nil)
 // New returns a publisher. Of the models of single jobs, the newest keep ones stay, or all with 0. force publishes
 // such a model even if it fails the publishing gate, or has been overtaken.
 func New(keep int, force bool) *Publisher {
-	return &Publisher{keep: keep, force: force, shelf: finish.Shelf{Verifier: checkpoint.Verifier{Elsewhere: remote.VerifyElsewhere}}}
+	return &Publisher{keep: keep, force: force, exporter: finish.Exporter{Verifier: checkpoint.Verifier{Elsewhere: remote.VerifyElsewhere}}}
 }
 
-func (p *Publisher) judge(ctx context.Context, e *proto.Errand) (*report.Verdict, error) {
+func (p *Publisher) judge(ctx context.Context, e *proto.RemoteTask) (*report.Verdict, error) {
 	coordinator.Delegate(ctx, e)
-	return p.shelf.Judge(ctx, e, false)
+	return p.exporter.Judge(ctx, e, false)
 }
 
 // add exports a model to its store, with the gate's statistics, unless it is there and intact.
-func (p *Publisher) add(ctx context.Context, e *proto.Errand) error {
-	broken, err := p.shelf.Broken(ctx, e.GetModels(), e.GetName())
+func (p *Publisher) add(ctx context.Context, e *proto.RemoteTask) error {
+	broken, err := p.exporter.Broken(ctx, e.GetModels(), e.GetName())
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (p *Publisher) add(ctx context.Context, e *proto.Errand) error {
 		coordinator.Delegate(ctx, e)
 	}
 	// Only a follower verifies what a node has written, because its next models build on it.
-	if err := p.shelf.Add(ctx, e, broken && !e.GetOnce()); err != nil {
+	if err := p.exporter.Add(ctx, e, broken && !e.GetOnce()); err != nil {
 		return err
 	}
 	if err := trained.KeepRemovals(ctx, e.GetModels(), e.GetName()); err != nil {
@@ -83,7 +83,7 @@ func (p *Publisher) courseOf(s *proto.JobStatus) report.Run {
 }
 
 // Report implements follower.Reporter. The coordinator never explains a model itself, because that reads the data.
-func (p *Publisher) Report(ctx context.Context, e *proto.Errand) error {
+func (p *Publisher) Report(ctx context.Context, e *proto.RemoteTask) error {
 	at, s := checkpoint.Join(e.GetModels(), e.GetName()), e.GetJob()
 	if _, err := checkpoint.Modified(ctx, at, report.PageFile); !errors.Is(err, fs.ErrNotExist) {
 		return err // the page is written last

@@ -33,7 +33,7 @@ const (
 type rule struct {
 	// LastStep is the last step that workers may compute.
 	LastStep uint64
-	// Tick is 0, or else every step, order and errand waits until it has risen twice. All that the test does between two
+	// Tick is 0, or else every step, order and remote task waits until it has risen twice. All that the test does between two
 	// ticks has then happened once since the worker arrived.
 	Tick uint64
 }
@@ -78,7 +78,7 @@ func (g *Gate) StopAfter(step uint64) {
 	g.write(rule{LastStep: step})
 }
 
-// Tick makes every step, order and errand wait for the second call after its arrival.
+// Tick makes every step, order and remote task wait for the second call after its arrival.
 func (g *Gate) Tick() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

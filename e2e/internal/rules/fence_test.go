@@ -23,7 +23,7 @@ var unfenced = map[string]string{
 	"worker/budget/compact.go":                "scratch files",
 	"worker/trained/write.go":                 "the folder that a command exports to",
 	"worker/finish/finish.go":                 "the same",
-	"worker/finish/shelf.go":                  "scratch files",
+	"worker/finish/exporter.go":               "scratch files",
 	"worker/dataset/write.go":                 "the output of a command",
 	"worker/dataset/internal/columnstest":     "tests",
 	"worker/dataset/internal/place/cache.go":  "the disk cache",

@@ -43,7 +43,7 @@ func NewPS(a *app.App) *cobra.Command {
 				cfg.Node, cfg.Logger, cfg.Registerer, cfg.Tracer = f.name, p.Log, p.Registry, p.Tracer
 				cfg.Identity = p.Identity
 				cfg.MemoryLimit = memory.limit()
-				cfg.MetricsAddress, cfg.Errands = p.MetricsAddress, (&finish.Shelf{DataRoot: cfg.DataRoot}).Errand
+				cfg.MetricsAddress, cfg.RemoteTasks = p.MetricsAddress, (&finish.Exporter{DataRoot: cfg.DataRoot}).RunTask
 				cfg.ReadVectors, cfg.ReadShape = dataset.ReadVectors, readShape
 				cfg.ServerOptions = sharedMemory(p.Log).ServerOptions()
 				s, err := ps.New(cfg)

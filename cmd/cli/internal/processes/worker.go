@@ -46,7 +46,7 @@ func NewWorker(a *app.App, hold func(ctx context.Context, step uint64) error) *c
 				}
 				cfg.Node, cfg.Logger, cfg.Registerer, cfg.Tracer = f.name, p.Log, p.Registry, p.Tracer
 				cfg.Identity, cfg.Hold = p.Identity, hold
-				cfg.MetricsAddress, cfg.Errands = p.MetricsAddress, (&finish.Shelf{DataRoot: cfg.DataRoot}).Errand
+				cfg.MetricsAddress, cfg.RemoteTasks = p.MetricsAddress, (&finish.Exporter{DataRoot: cfg.DataRoot}).RunTask
 				if warning := app.SlowCPU(); warning != "" {
 					p.Log.Warn(warning)
 				}

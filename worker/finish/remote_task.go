@@ -22,11 +22,11 @@ import (
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
-// errandKind is what an errand asks for. The message tells it only by which of its fields are set.
-type errandKind int
+// taskKind is what a remote task asks for. The message tells it only by which of its fields are set.
+type taskKind int
 
 const (
-	verifyFiles errandKind = iota
+	verifyFiles taskKind = iota
 	sortWeights
 	searchBudget
 	compareModels
@@ -36,7 +36,7 @@ const (
 	explainModel
 )
 
-func kindOf(e *proto.Errand) errandKind {
+func kindOf(e *proto.RemoteTask) taskKind {
 	switch {
 	case e.GetVerifyLocation() != "":
 		return verifyFiles
@@ -56,20 +56,20 @@ func kindOf(e *proto.Errand) errandKind {
 	return explainModel
 }
 
-// Errand takes a step for a coordinator, on a worker or a server.
-func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
+// RunTask takes a step for a coordinator, on a worker or a server.
+func (x *Exporter) RunTask(ctx context.Context, e *proto.RemoteTask) error {
 	ctx = bucket.Confine(ctx, e.GetFence())
 	kind := kindOf(e)
 	switch kind {
 	case verifyFiles:
-		return h.Verifier.Errand(ctx, e)
+		return x.Verifier.RunTask(ctx, e)
 	case sortWeights:
 		return sortRange(ctx, e.GetCheckpoint(), int(e.GetSortRange()))
 	}
 	if kind == searchBudget {
-		return h.search.Score(ctx, e, h.DataRoot)
+		return x.search.Score(ctx, e, x.DataRoot)
 	}
-	h.search.Free()
+	x.search.Free()
 	defer parallel.SetThreads(parallel.AllThreads()) // the steps take all processors
 	// The node's role may not allow it to write.
 	err := trained.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
@@ -77,24 +77,24 @@ func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 		return fmt.Errorf("it cannot write to the model store: %w", err)
 	}
 	if kind == compareModels {
-		_, err := h.Compare(ctx, e, true)
+		_, err := x.Compare(ctx, e, true)
 		return err
 	}
 	if kind == reviewFiles {
-		_, err := gate.Review(ctx, e.GetReview(), e.GetCheckpoint(), h.DataRoot, true)
+		_, err := gate.Review(ctx, e.GetReview(), e.GetCheckpoint(), x.DataRoot, true)
 		return err
 	}
 	if kind == judgeModel {
-		_, err := h.Judge(ctx, e, true)
+		_, err := x.Judge(ctx, e, true)
 		return err
 	}
 	if err := sameStore(ctx, e); err != nil {
 		return err
 	}
 	if kind == addModel {
-		return h.Add(ctx, e, true)
+		return x.Add(ctx, e, true)
 	}
-	return h.explain(ctx, e)
+	return x.explain(ctx, e)
 }
 
 // sortRange does the part of an export that needs only one range of the checkpoint at a location.
@@ -113,8 +113,8 @@ func sortRange(ctx context.Context, location string, i int) error {
 }
 
 // explain writes the result of a published model.
-func (h *Shelf) explain(ctx context.Context, e *proto.Errand) (err error) {
-	m, err := New(e.GetJob(), h.DataRoot)
+func (x *Exporter) explain(ctx context.Context, e *proto.RemoteTask) (err error) {
+	m, err := New(e.GetJob(), x.DataRoot)
 	if err != nil {
 		return err
 	}
@@ -123,14 +123,14 @@ func (h *Shelf) explain(ctx context.Context, e *proto.Errand) (err error) {
 			return err
 		}
 	}
-	if err := h.lock(ctx); err != nil {
+	if err := x.lock(ctx); err != nil {
 		return err
 	}
-	defer h.mu.Unlock()
+	defer x.mu.Unlock()
 	at := checkpoint.Join(e.GetModels(), e.GetName())
 	var a *artifact.Artifact
 	if !e.GetOnce() {
-		a, err = h.current(ctx, e.GetModels(), m.Result.ModelHash)
+		a, err = x.current(ctx, e.GetModels(), m.Result.ModelHash)
 	}
 	if a == nil && err == nil {
 		if a, err = artifact.OpenSharing(ctx, at, nil); err == nil {
@@ -174,7 +174,7 @@ func (m *Model) StoreResult(ctx context.Context, at string) error {
 
 // sameStore fails unless the store has what the coordinator has written there before: a path may be that of a volume
 // which this node lacks.
-func sameStore(ctx context.Context, e *proto.Errand) error {
+func sameStore(ctx context.Context, e *proto.RemoteTask) error {
 	sign := "files.json"
 	if e.GetOnce() {
 		sign = e.GetName() + "/" + report.ResultFile

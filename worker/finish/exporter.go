@@ -26,9 +26,9 @@ import (
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
-// Shelf takes the steps for the models of a store. It keeps two models open, so that a checkpoint is exported once for
+// Exporter takes the steps for the models of a store. It keeps two models open, so that a checkpoint is exported once for
 // the gate and the store, and the published model is not read again for every file. They are only a cache.
-type Shelf struct {
+type Exporter struct {
 	// DataRoot is where this machine has the data; empty: where the job says.
 	DataRoot string
 	// Verifier remembers the files that it has found intact.
@@ -42,9 +42,9 @@ type Shelf struct {
 	staged    *staged
 }
 
-// lock gives up with its context, because an export that hangs may hold the shelf.
-func (h *Shelf) lock(ctx context.Context) error {
-	for !h.mu.TryLock() {
+// lock gives up with its context, because an export that hangs may hold the mutex.
+func (x *Exporter) lock(ctx context.Context) error {
+	for !x.mu.TryLock() {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -63,9 +63,9 @@ type staged struct {
 	remove             func() error
 }
 
-func (h *Shelf) unstage() (err error) {
-	s := h.staged
-	if h.staged = nil; s == nil {
+func (x *Exporter) unstage() (err error) {
+	s := x.staged
+	if x.staged = nil; s == nil {
 		return nil
 	}
 	if s.model != nil {
@@ -74,16 +74,16 @@ func (h *Shelf) unstage() (err error) {
 	return errors.Join(err, s.remove())
 }
 
-func (h *Shelf) shelve(a *artifact.Artifact) (err error) {
-	if h.published != nil {
-		err = h.published.Close()
+func (x *Exporter) setPublished(a *artifact.Artifact) (err error) {
+	if x.published != nil {
+		err = x.published.Close()
 	}
-	h.published = a
+	x.published = a
 	return err
 }
 
 // newest returns the name and the manifest of a store's newest model; nil if it has none that is sound.
-func (h *Shelf) newest(ctx context.Context, models string) (string, *artifact.Manifest, error) {
+func (x *Exporter) newest(ctx context.Context, models string) (string, *artifact.Manifest, error) {
 	name, err := artifact.Newest(ctx, models)
 	var m *artifact.Manifest
 	if err == nil {
@@ -94,7 +94,7 @@ func (h *Shelf) newest(ctx context.Context, models string) (string, *artifact.Ma
 	} else if err != nil {
 		return "", nil, ctx.Err()
 	}
-	found, err := h.Damage(ctx, models, &artifact.Entry{Name: name, Manifest: m})
+	found, err := x.Damage(ctx, models, &artifact.Entry{Name: name, Manifest: m})
 	if found[name] != nil {
 		slog.Warn("the published model is damaged, and the next one is exported whole", "model", name, "error", found[name])
 	}
@@ -105,15 +105,15 @@ func (h *Shelf) newest(ctx context.Context, models string) (string, *artifact.Ma
 }
 
 // current opens the newest model of a store if that is a full one with a state hash, and returns nil otherwise.
-func (h *Shelf) current(ctx context.Context, models, hash string) (*artifact.Artifact, error) {
-	name, m, err := h.newest(ctx, models)
+func (x *Exporter) current(ctx context.Context, models, hash string) (*artifact.Artifact, error) {
+	name, m, err := x.newest(ctx, models)
 	if m == nil || m.StateHash != hash || m.Compact() {
 		return nil, err
 	}
-	if a := h.published; a != nil && reflect.DeepEqual(a.Manifest, m) {
+	if a := x.published; a != nil && reflect.DeepEqual(a.Manifest, m) {
 		return a, nil
 	}
-	a, err := artifact.OpenSharing(ctx, checkpoint.Join(models, name), h.published)
+	a, err := artifact.OpenSharing(ctx, checkpoint.Join(models, name), x.published)
 	if errors.Is(err, artifact.ErrDamaged) {
 		slog.Warn("the published model is damaged, and the next one is exported whole", "error", err)
 		return nil, nil
@@ -121,20 +121,20 @@ func (h *Shelf) current(ctx context.Context, models, hash string) (*artifact.Art
 	if err != nil {
 		return nil, err
 	}
-	return a, errors.Join(a.Unlink(), h.shelve(a))
+	return a, errors.Join(a.Unlink(), x.setPublished(a))
 }
 
 // stage exports a checkpoint for a store, incrementally where that is possible, unless that has been done.
-func (h *Shelf) stage(ctx context.Context, models, from string) (*staged, error) {
-	if s := h.staged; s != nil && s.models == models && s.checkpoint == from {
+func (x *Exporter) stage(ctx context.Context, models, from string) (*staged, error) {
+	if s := x.staged; s != nil && s.models == models && s.checkpoint == from {
 		if !s.incremental {
 			return s, nil
 		}
-		if _, base, err := h.newest(ctx, models); err != nil || base != nil { // the gate may have taken long
+		if _, base, err := x.newest(ctx, models); err != nil || base != nil { // the gate may have taken long
 			return s, err
 		}
 	}
-	if err := h.unstage(); err != nil {
+	if err := x.unstage(); err != nil {
 		return nil, err
 	}
 	m, _, err := trained.NewestCheckpoint(ctx, from)
@@ -148,12 +148,12 @@ func (h *Shelf) stage(ctx context.Context, models, from string) (*staged, error)
 	var name string
 	var since *artifact.Manifest
 	if m.Incremental() && j.Spec.From != nil {
-		before, err := h.current(ctx, models, j.Spec.From.StateHash) // opening it checks what the export is to build on
+		before, err := x.current(ctx, models, j.Spec.From.StateHash) // opening it checks what the export is to build on
 		if err != nil {
 			return nil, err
 		}
 		if before != nil {
-			if name, since, err = h.newest(ctx, models); err != nil {
+			if name, since, err = x.newest(ctx, models); err != nil {
 				return nil, err
 			}
 		}
@@ -168,25 +168,25 @@ func (h *Shelf) stage(ctx context.Context, models, from string) (*staged, error)
 	if _, err := trained.Incrementally(ctx, from, s.dir, name, since); err != nil {
 		return nil, errors.Join(err, s.remove())
 	}
-	h.staged = s
+	x.staged = s
 	return s, nil
 }
 
 // open opens the export, unless it is open.
-func (h *Shelf) open(ctx context.Context, s *staged) (_ *artifact.Artifact, err error) {
+func (x *Exporter) open(ctx context.Context, s *staged) (_ *artifact.Artifact, err error) {
 	if s.model == nil {
-		s.model, err = artifact.OpenSharing(ctx, s.dir, h.published)
+		s.model, err = artifact.OpenSharing(ctx, s.dir, x.published)
 	}
 	return s.model, err
 }
 
-// Judge runs the publishing gate on the job of an errand. elsewhere is as in gate.Candidate.
-func (h *Shelf) Judge(ctx context.Context, e *proto.Errand, elsewhere bool) (v *report.Verdict, err error) {
-	if err := h.lock(ctx); err != nil {
+// Judge runs the publishing gate on the job of a remote task. elsewhere is as in gate.Candidate.
+func (x *Exporter) Judge(ctx context.Context, e *proto.RemoteTask, elsewhere bool) (v *report.Verdict, err error) {
+	if err := x.lock(ctx); err != nil {
 		return nil, err
 	}
-	defer h.mu.Unlock()
-	m, err := New(e.GetJob(), h.DataRoot)
+	defer x.mu.Unlock()
+	m, err := New(e.GetJob(), x.DataRoot)
 	if err != nil {
 		return nil, err
 	}
@@ -197,7 +197,7 @@ func (h *Shelf) Judge(ctx context.Context, e *proto.Errand, elsewhere bool) (v *
 		}
 	}
 	if e.GetOnce() && c.Job.Spec.From == nil {
-		name, current, err := h.newest(ctx, models)
+		name, current, err := x.newest(ctx, models)
 		if err != nil {
 			return nil, err
 		}
@@ -207,46 +207,46 @@ func (h *Shelf) Judge(ctx context.Context, e *proto.Errand, elsewhere bool) (v *
 	}
 	c.Open = func(ctx context.Context, location string) (*artifact.Artifact, error) {
 		if location != c.Checkpoint {
-			return h.current(ctx, models, c.Job.Spec.From.Published().StateHash)
+			return x.current(ctx, models, c.Job.Spec.From.Published().StateHash)
 		}
-		s, err := h.stage(ctx, models, location)
+		s, err := x.stage(ctx, models, location)
 		if err != nil {
 			return nil, err
 		}
-		return h.open(ctx, s)
+		return x.open(ctx, s)
 	}
 	if v, err = gate.Judge(m.snapshot.Pin(ctx), c); err != nil || v != nil && !v.Passed {
-		err = errors.Join(err, h.unstage())
+		err = errors.Join(err, x.unstage())
 	}
 	return v, err
 }
 
-// Compare holds the contest of an errand. elsewhere is as in gate.Candidate.
-func (h *Shelf) Compare(ctx context.Context, e *proto.Errand, elsewhere bool) (gate.Contest, error) {
+// Compare holds the contest of a remote task. elsewhere is as in gate.Candidate.
+func (x *Exporter) Compare(ctx context.Context, e *proto.RemoteTask, elsewhere bool) (gate.Contest, error) {
 	update, err := job.FromJSON(e.GetContest())
 	if err != nil {
 		return gate.Contest{}, err
 	}
-	update.Spec.Data.Root = cmp.Or(h.DataRoot, update.Spec.Data.Root)
+	update.Spec.Data.Root = cmp.Or(x.DataRoot, update.Spec.Data.Root)
 	return gate.Compare(ctx, update, e.GetCheckpoint(), elsewhere)
 }
 
-// Add exports the checkpoint of an errand as the store's model of its name, unless that is there. With repair, it replaces a damaged one.
-func (h *Shelf) Add(ctx context.Context, e *proto.Errand, repair bool) (err error) {
-	if err := h.lock(ctx); err != nil {
+// Add exports the checkpoint of a remote task as the store's model of its name, unless that is there. With repair, it replaces a damaged one.
+func (x *Exporter) Add(ctx context.Context, e *proto.RemoteTask, repair bool) (err error) {
+	if err := x.lock(ctx); err != nil {
 		return err
 	}
-	defer h.mu.Unlock()
+	defer x.mu.Unlock()
 	defer func() {
-		if err = errors.Join(err, h.unstage()); e.GetOnce() { // no job is likely to follow
-			err = errors.Join(err, h.shelve(nil))
+		if err = errors.Join(err, x.unstage()); e.GetOnce() { // no job is likely to follow
+			err = errors.Join(err, x.setPublished(nil))
 		}
 	}()
 	models, name, from, once := e.GetModels(), e.GetName(), e.GetCheckpoint(), e.GetOnce()
 	to := checkpoint.Join(models, name)
 	there, err := hashAt(ctx, to)
 	if repair && (err != nil || there != "") {
-		if is, unknown := h.Broken(ctx, models, name); is || unknown != nil {
+		if is, unknown := x.Broken(ctx, models, name); is || unknown != nil {
 			there, err = "", unknown
 		}
 	}
@@ -267,13 +267,13 @@ func (h *Shelf) Add(ctx context.Context, e *proto.Errand, repair bool) (err erro
 		return err
 	} else if j.Spec.Budget.Serves() {
 		return trained.InScratch(func(dir string) error {
-			if _, err := budget.Export(dataset.Snapshot(m.Snapshot).Pin(ctx), from, dir, budget.Options{Root: h.DataRoot, Keep: true}); err != nil {
+			if _, err := budget.Export(dataset.Snapshot(m.Snapshot).Pin(ctx), from, dir, budget.Options{Root: x.DataRoot, Keep: true}); err != nil {
 				return err
 			}
-			return errors.Join((&staged{models: models, dir: dir}).store(ctx, to, once), h.shelve(nil))
+			return errors.Join((&staged{models: models, dir: dir}).store(ctx, to, once), x.setPublished(nil))
 		})
 	}
-	s, err := h.stage(ctx, models, from)
+	s, err := x.stage(ctx, models, from)
 	if err != nil {
 		return err
 	}
@@ -284,16 +284,16 @@ func (h *Shelf) Add(ctx context.Context, e *proto.Errand, repair bool) (err erro
 	switch {
 	case once:
 	case bucket.IsURL(to):
-		if a, err = h.open(ctx, s); err == nil {
+		if a, err = x.open(ctx, s); err == nil {
 			s.model = nil // its files are deleted, and last while they are open
 		}
 	default:
-		a, err = artifact.OpenSharing(ctx, to, h.published) // the temporary directory may be in memory
+		a, err = artifact.OpenSharing(ctx, to, x.published) // the temporary directory may be in memory
 	}
 	if err != nil {
 		return err
 	}
-	return h.shelve(a)
+	return x.setPublished(a)
 }
 
 // store copies the export to a location below that of the models.

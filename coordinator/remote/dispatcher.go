@@ -1,0 +1,334 @@
+// Package remote hands work on whole models to workers and servers: exports, the publishing gate, verifications, and the tasks of a
+// serving budget's search (Team).
+package remote
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	protobuf "google.golang.org/protobuf/proto"
+
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+)
+
+// Exporting a large model and scoring it for the publishing gate take memory, scratch space and traffic that grow with
+// the model, so the coordinator has them done on another node, as remote tasks. A remote task only adds files to the store.
+// The coordinator then takes the same steps as without it, finds the files there, and alone moves the pointer. So
+// a remote task needs no fencing, and one that no node can do is merely done by the coordinator.
+
+const (
+	// taskTries is how often nodes are asked.
+	taskTries = 3
+	// runnerWait is how long a remote task waits while no node can take it: they may be restarting, or looking for this leader.
+	runnerWait = 10 * time.Second
+	// A remote task is late after baseTimeout, and rowTimeout for each row of the model or byteTimeout for each byte to verify.
+	baseTimeout, rowTimeout, byteTimeout = 30 * time.Second, 20 * time.Microsecond, 100 * time.Nanosecond
+	// readingTimeout is the most that an explanation gets for reading the data.
+	readingTimeout = 5 * time.Minute
+	// reportTime is how long nodes take to report to a new leader.
+	reportTime = time.Second
+	// explainTimeout ends an explanation, without which the model is published.
+	explainTimeout = 30 * time.Minute
+	// tick is how often time alone is looked at.
+	tick = 100 * time.Millisecond
+)
+
+// Runner is a living node that can do remote tasks.
+type Runner struct {
+	Name    string
+	Worker  bool
+	Avoided bool
+	// Incarnation changes when the node restarts.
+	Incarnation uint64
+	// Done is the ID of the last remote task that it has ended, and Error why that failed.
+	Done, Error string
+}
+
+// Dispatcher hands out remote tasks: one at a time, or several that do not depend on each other. They are in memory only.
+type Dispatcher struct {
+	// Runners lists the nodes, servers first.
+	Runners func() []Runner
+	// Ordered is called when a node has a new order. It may be nil.
+	Ordered func()
+	Log     *slog.Logger
+	// Rows is the size of the smallest model that is worth a remote task.
+	Rows uint64
+	// Term is that of the leadership, which began at Elected.
+	Term    uint64
+	Elected time.Time
+
+	// orders has the remote task of each node that has one, by its name.
+	orders sync.Map
+	// news is nil while nobody waits for a report.
+	news atomic.Pointer[chan struct{}]
+	// mu is held during a remote task.
+	mu    sync.Mutex
+	count atomic.Uint64
+	// ended guards what follows while several are under way.
+	ended sync.Mutex
+	last  string        // the node that has done the last one
+	took  time.Duration // there
+}
+
+type dispatcherKey struct{}
+
+// Offer returns a context for Delegate, whose released signature has no other way to find the remote tasks.
+func (d *Dispatcher) Offer(ctx context.Context) context.Context {
+	return context.WithValue(ctx, dispatcherKey{}, d)
+}
+
+// Delegate has a remote task done by those that a context offers.
+func Delegate(ctx context.Context, order *proto.RemoteTask) {
+	if d, _ := ctx.Value(dispatcherKey{}).(*Dispatcher); d != nil {
+		if err := d.delegate(ctx, order); err != nil && ctx.Err() == nil {
+			d.Log.Warn("the coordinator works on the model itself, which takes its memory and scratch space", "checkpoint", order.GetCheckpoint(), "error", err)
+		}
+	}
+}
+
+// VerifyElsewhere is the Elsewhere of a checkpoint.Verifier. It uses the remote tasks that a context offers.
+func VerifyElsewhere(ctx context.Context, order *proto.RemoteTask) bool {
+	var timeout time.Duration
+	for _, f := range order.GetVerifyFiles() {
+		timeout += time.Duration(f.GetBytes()) * byteTimeout
+	}
+	return elsewhere(ctx, order, timeout, "the coordinator verifies files itself") == nil
+}
+
+// ExplainElsewhere has a node write the result of a published model of any size. It reads the model, and less data than the training did.
+func ExplainElsewhere(ctx context.Context, order *proto.RemoteTask) error {
+	timeout := min(time.Duration(order.GetJob().GetTrainSeconds())*time.Second, readingTimeout)
+	for _, t := range order.GetJob().GetTables() {
+		timeout += time.Duration(t.GetRows()) * rowTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
+	defer cancel()
+	return elsewhere(ctx, order, timeout, "no node has explained the model")
+}
+
+var errNoRunner = errors.New("no worker or server can do it")
+
+// elsewhere runs a remote task other than an export, and logs a warning if it fails.
+func elsewhere(ctx context.Context, order *proto.RemoteTask, timeout time.Duration, warning string) error {
+	d, _ := ctx.Value(dispatcherKey{}).(*Dispatcher)
+	if d == nil {
+		return errNoRunner
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	defer func(took time.Duration) { d.took = took }(d.took) // which is about exports
+	err := d.run(ctx, order, baseTimeout+timeout)
+	if err != nil && ctx.Err() == nil {
+		d.Log.Warn(warning, "location", cmp.Or(order.GetVerifyLocation(), order.GetModels()), "error", err)
+	}
+	return err
+}
+
+// Of is what a node is ordered to do, or nil.
+func (d *Dispatcher) Of(node string) *proto.RemoteTask {
+	found, _ := d.orders.Load(node)
+	order, _ := found.(*proto.RemoteTask)
+	return order
+}
+
+func (d *Dispatcher) delegate(ctx context.Context, order *proto.RemoteTask) error {
+	var m *checkpoint.Manifest
+	err := stored.With(ctx, order.GetCheckpoint(), func(b checkpoint.Bucket) (err error) {
+		m, err = checkpoint.ReadManifest(ctx, b, "")
+		return err
+	})
+	if err != nil || m.Rows() < d.Rows {
+		return nil // the caller meets the error, too
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	timeout := max(baseTimeout+time.Duration(m.Rows())*rowTimeout, 4*d.took)
+	if worthDividing(m) {
+		d.sort(ctx, order, m, timeout)
+		defer d.forgetSorted(ctx, order)
+	}
+	return d.run(ctx, order, timeout)
+}
+
+// runner gives a remote task to an idle node: one that has not failed at it while such a node lives, rather the favorite, and rather a worker, whose
+// memory holds no shards. It has no name if there is none. With queue, it waits for as long as nodes are busy with other remote tasks.
+func (d *Dispatcher) runner(ctx context.Context, order *proto.RemoteTask, favorite string, failed []Runner, queue bool) (found Runner) {
+	hasFailed := func(n Runner) bool {
+		return slices.ContainsFunc(failed, func(f Runner) bool { return f.Name == n.Name })
+	}
+	rank := func(n Runner) int {
+		switch {
+		case n.Avoided, hasFailed(n):
+			return 3
+		case n.Name == favorite:
+			return 0
+		case n.Worker && !slices.ContainsFunc(failed, func(f Runner) bool { return f.Worker }):
+			return 1
+		}
+		return 2
+	}
+	own := protobuf.CloneOf(order)
+	own.Id = fmt.Sprintf("%x-%d", d.Term, d.count.Add(1))
+	if f := bucket.FenceOf(ctx); f != nil {
+		own.Fence = &proto.Fence{Read: f.Read, Write: f.Write}
+	}
+	begin := time.Now()
+	d.await(ctx, func() bool {
+		if time.Since(d.Elected) <= reportTime {
+			return false
+		}
+		all := d.fit(order)
+		// A sick node is always idle, and would use up all tries while the others are busy.
+		if others := slices.DeleteFunc(slices.Clone(all), hasFailed); len(others) > 0 {
+			all = others
+		}
+		slices.SortStableFunc(all, func(a, b Runner) int { return rank(a) - rank(b) })
+		for _, n := range all {
+			if _, busy := d.orders.LoadOrStore(n.Name, own); !busy {
+				found = n
+				return true
+			}
+		}
+		if queue && len(all) > 0 {
+			begin = time.Now()
+		}
+		return time.Since(begin) > runnerWait
+	})
+	return found
+}
+
+// fit lists the nodes that can do a remote task.
+func (d *Dispatcher) fit(order *proto.RemoteTask) []Runner {
+	return slices.DeleteFunc(d.Runners(), func(n Runner) bool { return len(order.GetCandidate()) > 0 && !n.Worker })
+}
+
+// runAll is run for remote tasks of one kind, on as many nodes as there are. It calls done after each, and ends at the first that fails.
+func (d *Dispatcher) runAll(ctx context.Context, orders []*proto.RemoteTask, timeout time.Duration, done func()) error {
+	all, ctx := errgroup.WithContext(ctx)
+	for i, order := range orders {
+		if i == 0 {
+			all.SetLimit(max(1, len(d.fit(order))))
+		}
+		all.Go(func() error {
+			err := d.run(ctx, order, timeout)
+			if err == nil {
+				done()
+			}
+			return err
+		})
+	}
+	return all.Wait()
+}
+
+// run is runOn with the node that has done the last remote task as the favorite, because it has the current model open.
+func (d *Dispatcher) run(ctx context.Context, order *proto.RemoteTask, timeout time.Duration) error {
+	d.ended.Lock()
+	last := d.last
+	d.ended.Unlock()
+	node, took, err := d.runOn(ctx, order, last, timeout)
+	if err == nil {
+		d.ended.Lock()
+		d.last, d.took = node, took
+		d.ended.Unlock()
+	}
+	return err
+}
+
+// runOn orders a node to do a remote task, and another one whenever it fails or is late. It returns the one that has done it.
+func (d *Dispatcher) runOn(ctx context.Context, order *proto.RemoteTask, favorite string, timeout time.Duration) (node string, took time.Duration, err error) {
+	var asked []Runner
+	working := map[Runner]time.Time{} // since when
+	defer func() {
+		for n := range working {
+			d.orders.Delete(n.Name)
+		}
+	}()
+	for ; len(asked) < taskTries && ctx.Err() == nil; timeout *= 2 {
+		n := d.runner(ctx, order, favorite, asked, len(working) == 0)
+		if n.Name == "" && len(working) == 0 {
+			break
+		}
+		if asked = append(asked, n); n.Name != "" {
+			working[n] = time.Now()
+			if d.Ordered != nil {
+				d.Ordered()
+			}
+		}
+		late := time.Now().Add(timeout)
+		d.await(ctx, func() bool {
+			for n, since := range working {
+				ended, failure := d.outcome(n)
+				if failure != nil {
+					err = fmt.Errorf("%s: %w", n.Name, failure)
+					delete(working, n)
+					d.orders.Delete(n.Name)
+				} else if ended {
+					node, took = n.Name, time.Since(since)
+				}
+			}
+			return node != "" || len(working) == 0 || time.Now().After(late)
+		})
+		if node != "" {
+			return node, took, nil
+		}
+		if len(working) > 0 && ctx.Err() == nil {
+			err = errors.New("the nodes that were asked are late")
+			d.Log.Warn("a remote task is late and goes to another node as well", "checkpoint", order.GetCheckpoint(), "after", timeout)
+		}
+	}
+	return "", 0, cmp.Or(ctx.Err(), err, errNoRunner)
+}
+
+// outcome says what has become of a node's remote task.
+func (d *Dispatcher) outcome(n Runner) (ended bool, failure error) {
+	all := d.Runners()
+	switch at := slices.IndexFunc(all, func(r Runner) bool { return r.Name == n.Name && r.Incarnation == n.Incarnation }); {
+	case at < 0:
+		return true, errors.New("it was lost meanwhile")
+	case all[at].Done != d.Of(n.Name).GetId():
+		return false, nil
+	case all[at].Error != "":
+		return true, errors.New(all[at].Error)
+	}
+	return true, nil
+}
+
+// Reported says that a node has ended a remote task. The search of a budget has dozens in a row, and would else wait after each.
+func (d *Dispatcher) Reported() {
+	if news := d.news.Swap(nil); news != nil {
+		close(*news)
+	}
+}
+
+// nextReport returns a channel that the next call of Reported closes.
+func (d *Dispatcher) nextReport() <-chan struct{} {
+	for {
+		if news := d.news.Load(); news != nil {
+			return *news
+		}
+		d.news.CompareAndSwap(nil, new(make(chan struct{})))
+	}
+}
+
+// await returns when a condition holds, or when ctx ends. It also looks regularly, because nodes come and go, and time passes.
+func (d *Dispatcher) await(ctx context.Context, holds func() bool) {
+	for news := d.nextReport(); !holds(); news = d.nextReport() {
+		select {
+		case <-ctx.Done():
+			return
+		case <-news:
+		case <-time.After(tick / 4):
+		}
+	}
+}
