@@ -5711,40 +5711,10 @@ func (x *CheckpointOrder) GetFull() bool {
 
 // Schema is the initial entry of a shard's log: all its state machine must know.
 type Schema struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Run     uint64                 `protobuf:"varint,2,opt,name=run,proto3" json:"run,omitempty"`         // identifies this run of the job in every push
-	Phase   uint32                 `protobuf:"varint,20,opt,name=phase,proto3" json:"phase,omitempty"`    // how often the tables were rebuilt
-	Encoded []byte                 `protobuf:"bytes,40,opt,name=encoded,proto3" json:"encoded,omitempty"` // JSON of fsm.Schema, with all of it
-	// Earlier versions had what is in encoded in these.
-	//
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	Job string `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	Seed uint64 `protobuf:"varint,3,opt,name=seed,proto3" json:"seed,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	Lanes uint32 `protobuf:"varint,4,opt,name=lanes,proto3" json:"lanes,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	PreImages uint32 `protobuf:"varint,5,opt,name=pre_images,json=preImages,proto3" json:"pre_images,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	Tables []*Table `protobuf:"bytes,6,rep,name=tables,proto3" json:"tables,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	Dense []*DenseTensor `protobuf:"bytes,7,rep,name=dense,proto3" json:"dense,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	PipelineDepth uint32 `protobuf:"varint,8,opt,name=pipeline_depth,json=pipelineDepth,proto3" json:"pipeline_depth,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	Async bool `protobuf:"varint,9,opt,name=async,proto3" json:"async,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	Base uint64 `protobuf:"varint,21,opt,name=base,proto3" json:"base,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	CarryDense bool `protobuf:"varint,22,opt,name=carry_dense,json=carryDense,proto3" json:"carry_dense,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	ClipNorm float32 `protobuf:"fixed32,30,opt,name=clip_norm,json=clipNorm,proto3" json:"clip_norm,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	NoiseScale float32 `protobuf:"fixed32,31,opt,name=noise_scale,json=noiseScale,proto3" json:"noise_scale,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	NoiseDense []uint32 `protobuf:"varint,32,rep,packed,name=noise_dense,json=noiseDense,proto3" json:"noise_dense,omitempty"`
-	// Deprecated: Marked as deprecated in proto/coordinator.proto.
-	Freeze        *Freeze `protobuf:"bytes,33,opt,name=freeze,proto3" json:"freeze,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Run           uint64                 `protobuf:"varint,2,opt,name=run,proto3" json:"run,omitempty"`         // identifies this run of the job in every push
+	Phase         uint32                 `protobuf:"varint,20,opt,name=phase,proto3" json:"phase,omitempty"`    // how often the tables were rebuilt
+	Encoded       []byte                 `protobuf:"bytes,40,opt,name=encoded,proto3" json:"encoded,omitempty"` // JSON of fsm.Schema, with all of it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5800,618 +5770,6 @@ func (x *Schema) GetEncoded() []byte {
 	return nil
 }
 
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetJob() string {
-	if x != nil {
-		return x.Job
-	}
-	return ""
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetSeed() uint64 {
-	if x != nil {
-		return x.Seed
-	}
-	return 0
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetLanes() uint32 {
-	if x != nil {
-		return x.Lanes
-	}
-	return 0
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetPreImages() uint32 {
-	if x != nil {
-		return x.PreImages
-	}
-	return 0
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetTables() []*Table {
-	if x != nil {
-		return x.Tables
-	}
-	return nil
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetDense() []*DenseTensor {
-	if x != nil {
-		return x.Dense
-	}
-	return nil
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetPipelineDepth() uint32 {
-	if x != nil {
-		return x.PipelineDepth
-	}
-	return 0
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetAsync() bool {
-	if x != nil {
-		return x.Async
-	}
-	return false
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetBase() uint64 {
-	if x != nil {
-		return x.Base
-	}
-	return 0
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetCarryDense() bool {
-	if x != nil {
-		return x.CarryDense
-	}
-	return false
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetClipNorm() float32 {
-	if x != nil {
-		return x.ClipNorm
-	}
-	return 0
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetNoiseScale() float32 {
-	if x != nil {
-		return x.NoiseScale
-	}
-	return 0
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetNoiseDense() []uint32 {
-	if x != nil {
-		return x.NoiseDense
-	}
-	return nil
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-func (x *Schema) GetFreeze() *Freeze {
-	if x != nil {
-		return x.Freeze
-	}
-	return nil
-}
-
-// Freeze trains some layers of the network at a time.
-//
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-type Freeze struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Layers        uint32                 `protobuf:"varint,1,opt,name=layers,proto3" json:"layers,omitempty"` // of which
-	Active        uint32                 `protobuf:"varint,2,opt,name=active,proto3" json:"active,omitempty"` // so many are trained
-	Every         uint32                 `protobuf:"varint,3,opt,name=every,proto3" json:"every,omitempty"`   // for so many steps, then others
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Freeze) Reset() {
-	*x = Freeze{}
-	mi := &file_proto_coordinator_proto_msgTypes[58]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Freeze) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Freeze) ProtoMessage() {}
-
-func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[58]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
-func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{58}
-}
-
-func (x *Freeze) GetLayers() uint32 {
-	if x != nil {
-		return x.Layers
-	}
-	return 0
-}
-
-func (x *Freeze) GetActive() uint32 {
-	if x != nil {
-		return x.Active
-	}
-	return 0
-}
-
-func (x *Freeze) GetEvery() uint32 {
-	if x != nil {
-		return x.Every
-	}
-	return 0
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-type Table struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Columns       []*Column              `protobuf:"bytes,3,rep,name=columns,proto3" json:"columns,omitempty"`
-	Closed        bool                   `protobuf:"varint,20,opt,name=closed,proto3" json:"closed,omitempty"` // no rows but those it begins the phase with
-	Carry         *Carry                 `protobuf:"bytes,21,opt,name=carry,proto3" json:"carry,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Table) Reset() {
-	*x = Table{}
-	mi := &file_proto_coordinator_proto_msgTypes[59]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Table) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Table) ProtoMessage() {}
-
-func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[59]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Table.ProtoReflect.Descriptor instead.
-func (*Table) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{59}
-}
-
-func (x *Table) GetId() uint32 {
-	if x != nil {
-		return x.Id
-	}
-	return 0
-}
-
-func (x *Table) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *Table) GetColumns() []*Column {
-	if x != nil {
-		return x.Columns
-	}
-	return nil
-}
-
-func (x *Table) GetClosed() bool {
-	if x != nil {
-		return x.Closed
-	}
-	return false
-}
-
-func (x *Table) GetCarry() *Carry {
-	if x != nil {
-		return x.Carry
-	}
-	return nil
-}
-
-// Carry says which rows of a table of the phase before are taken over.
-//
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-type Carry struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Column  string                 `protobuf:"bytes,1,opt,name=column,proto3" json:"column,omitempty"` // whose norm decides; empty: all rows
-	Norm    string                 `protobuf:"bytes,2,opt,name=norm,proto3" json:"norm,omitempty"`     // l1, l2 or linf
-	Above   float32                `protobuf:"fixed32,3,opt,name=above,proto3" json:"above,omitempty"`
-	Weights bool                   `protobuf:"varint,4,opt,name=weights,proto3" json:"weights,omitempty"` // keep the first weights of every column
-	From    uint32                 `protobuf:"varint,5,opt,name=from,proto3" json:"from,omitempty"`       // id of the table of the phase before
-	Always  uint64                 `protobuf:"varint,6,opt,name=always,proto3" json:"always,omitempty"`   // key of a row that is taken over whatever it is; 0: none
-	Times   string                 `protobuf:"bytes,7,opt,name=times,proto3" json:"times,omitempty"`      // column of counts: the importance by it must be above least, too
-	Least   float32                `protobuf:"fixed32,8,opt,name=least,proto3" json:"least,omitempty"`
-	Plus    string                 `protobuf:"bytes,9,opt,name=plus,proto3" json:"plus,omitempty"`          // column of one weight that is added to above
-	Dims    []uint32               `protobuf:"varint,10,rep,packed,name=dims,proto3" json:"dims,omitempty"` // weights of column that are kept; empty: the first ones
-	// Something must be left of column under soft thresholds, one for all its weights or one
-	// for each: these, or the sigmoids of the column soft. Empty, both: there are none.
-	Limits        []float32 `protobuf:"fixed32,11,rep,packed,name=limits,proto3" json:"limits,omitempty"`
-	Soft          string    `protobuf:"bytes,12,opt,name=soft,proto3" json:"soft,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Carry) Reset() {
-	*x = Carry{}
-	mi := &file_proto_coordinator_proto_msgTypes[60]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Carry) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Carry) ProtoMessage() {}
-
-func (x *Carry) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[60]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Carry.ProtoReflect.Descriptor instead.
-func (*Carry) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{60}
-}
-
-func (x *Carry) GetColumn() string {
-	if x != nil {
-		return x.Column
-	}
-	return ""
-}
-
-func (x *Carry) GetNorm() string {
-	if x != nil {
-		return x.Norm
-	}
-	return ""
-}
-
-func (x *Carry) GetAbove() float32 {
-	if x != nil {
-		return x.Above
-	}
-	return 0
-}
-
-func (x *Carry) GetWeights() bool {
-	if x != nil {
-		return x.Weights
-	}
-	return false
-}
-
-func (x *Carry) GetFrom() uint32 {
-	if x != nil {
-		return x.From
-	}
-	return 0
-}
-
-func (x *Carry) GetAlways() uint64 {
-	if x != nil {
-		return x.Always
-	}
-	return 0
-}
-
-func (x *Carry) GetTimes() string {
-	if x != nil {
-		return x.Times
-	}
-	return ""
-}
-
-func (x *Carry) GetLeast() float32 {
-	if x != nil {
-		return x.Least
-	}
-	return 0
-}
-
-func (x *Carry) GetPlus() string {
-	if x != nil {
-		return x.Plus
-	}
-	return ""
-}
-
-func (x *Carry) GetDims() []uint32 {
-	if x != nil {
-		return x.Dims
-	}
-	return nil
-}
-
-func (x *Carry) GetLimits() []float32 {
-	if x != nil {
-		return x.Limits
-	}
-	return nil
-}
-
-func (x *Carry) GetSoft() string {
-	if x != nil {
-		return x.Soft
-	}
-	return ""
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-type Column struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Width         uint32                 `protobuf:"varint,2,opt,name=width,proto3" json:"width,omitempty"`
-	Init          *Init                  `protobuf:"bytes,3,opt,name=init,proto3" json:"init,omitempty"`
-	Optimizer     []byte                 `protobuf:"bytes,4,opt,name=optimizer,proto3" json:"optimizer,omitempty"` // JSON of optim.Config
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Column) Reset() {
-	*x = Column{}
-	mi := &file_proto_coordinator_proto_msgTypes[61]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Column) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Column) ProtoMessage() {}
-
-func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[61]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Column.ProtoReflect.Descriptor instead.
-func (*Column) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{61}
-}
-
-func (x *Column) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *Column) GetWidth() uint32 {
-	if x != nil {
-		return x.Width
-	}
-	return 0
-}
-
-func (x *Column) GetInit() *Init {
-	if x != nil {
-		return x.Init
-	}
-	return nil
-}
-
-func (x *Column) GetOptimizer() []byte {
-	if x != nil {
-		return x.Optimizer
-	}
-	return nil
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-type Init struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Scale         float32                `protobuf:"fixed32,2,opt,name=scale,proto3" json:"scale,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Init) Reset() {
-	*x = Init{}
-	mi := &file_proto_coordinator_proto_msgTypes[62]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Init) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Init) ProtoMessage() {}
-
-func (x *Init) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[62]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Init.ProtoReflect.Descriptor instead.
-func (*Init) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{62}
-}
-
-func (x *Init) GetKind() string {
-	if x != nil {
-		return x.Kind
-	}
-	return ""
-}
-
-func (x *Init) GetScale() float32 {
-	if x != nil {
-		return x.Scale
-	}
-	return 0
-}
-
-// Deprecated: Marked as deprecated in proto/coordinator.proto.
-type DenseTensor struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Size          uint32                 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
-	Init          *Init                  `protobuf:"bytes,4,opt,name=init,proto3" json:"init,omitempty"`
-	Optimizer     []byte                 `protobuf:"bytes,5,opt,name=optimizer,proto3" json:"optimizer,omitempty"`
-	Layer         uint32                 `protobuf:"varint,30,opt,name=layer,proto3" json:"layer,omitempty"`           // that can be frozen, from 1; 0: always trained
-	Carry         bool                   `protobuf:"varint,31,opt,name=carry,proto3" json:"carry,omitempty"`           // take over the weights of the phase before
-	Values        []float32              `protobuf:"fixed32,32,rep,packed,name=values,proto3" json:"values,omitempty"` // first weights, instead of init
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *DenseTensor) Reset() {
-	*x = DenseTensor{}
-	mi := &file_proto_coordinator_proto_msgTypes[63]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *DenseTensor) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*DenseTensor) ProtoMessage() {}
-
-func (x *DenseTensor) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[63]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use DenseTensor.ProtoReflect.Descriptor instead.
-func (*DenseTensor) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{63}
-}
-
-func (x *DenseTensor) GetId() uint32 {
-	if x != nil {
-		return x.Id
-	}
-	return 0
-}
-
-func (x *DenseTensor) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *DenseTensor) GetSize() uint32 {
-	if x != nil {
-		return x.Size
-	}
-	return 0
-}
-
-func (x *DenseTensor) GetInit() *Init {
-	if x != nil {
-		return x.Init
-	}
-	return nil
-}
-
-func (x *DenseTensor) GetOptimizer() []byte {
-	if x != nil {
-		return x.Optimizer
-	}
-	return nil
-}
-
-func (x *DenseTensor) GetLayer() uint32 {
-	if x != nil {
-		return x.Layer
-	}
-	return 0
-}
-
-func (x *DenseTensor) GetCarry() bool {
-	if x != nil {
-		return x.Carry
-	}
-	return false
-}
-
-func (x *DenseTensor) GetValues() []float32 {
-	if x != nil {
-		return x.Values
-	}
-	return nil
-}
-
 type ShardRoute struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
@@ -6426,7 +5784,7 @@ type ShardRoute struct {
 
 func (x *ShardRoute) Reset() {
 	*x = ShardRoute{}
-	mi := &file_proto_coordinator_proto_msgTypes[64]
+	mi := &file_proto_coordinator_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6438,7 +5796,7 @@ func (x *ShardRoute) String() string {
 func (*ShardRoute) ProtoMessage() {}
 
 func (x *ShardRoute) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[64]
+	mi := &file_proto_coordinator_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6451,7 +5809,7 @@ func (x *ShardRoute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardRoute.ProtoReflect.Descriptor instead.
 func (*ShardRoute) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{64}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ShardRoute) GetShard() uint32 {
@@ -6537,7 +5895,7 @@ type WorkerOrder struct {
 
 func (x *WorkerOrder) Reset() {
 	*x = WorkerOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[65]
+	mi := &file_proto_coordinator_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6549,7 +5907,7 @@ func (x *WorkerOrder) String() string {
 func (*WorkerOrder) ProtoMessage() {}
 
 func (x *WorkerOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[65]
+	mi := &file_proto_coordinator_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6562,7 +5920,7 @@ func (x *WorkerOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerOrder.ProtoReflect.Descriptor instead.
 func (*WorkerOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{65}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WorkerOrder) GetJob() string {
@@ -6766,7 +6124,7 @@ type EndedJob struct {
 
 func (x *EndedJob) Reset() {
 	*x = EndedJob{}
-	mi := &file_proto_coordinator_proto_msgTypes[66]
+	mi := &file_proto_coordinator_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6778,7 +6136,7 @@ func (x *EndedJob) String() string {
 func (*EndedJob) ProtoMessage() {}
 
 func (x *EndedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[66]
+	mi := &file_proto_coordinator_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6791,7 +6149,7 @@ func (x *EndedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedJob.ProtoReflect.Descriptor instead.
 func (*EndedJob) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{66}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *EndedJob) GetJob() string {
@@ -6843,7 +6201,7 @@ type EvaluationBlock struct {
 
 func (x *EvaluationBlock) Reset() {
 	*x = EvaluationBlock{}
-	mi := &file_proto_coordinator_proto_msgTypes[67]
+	mi := &file_proto_coordinator_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6855,7 +6213,7 @@ func (x *EvaluationBlock) String() string {
 func (*EvaluationBlock) ProtoMessage() {}
 
 func (x *EvaluationBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[67]
+	mi := &file_proto_coordinator_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6868,7 +6226,7 @@ func (x *EvaluationBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluationBlock.ProtoReflect.Descriptor instead.
 func (*EvaluationBlock) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{67}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *EvaluationBlock) GetJob() string {
@@ -6956,7 +6314,7 @@ type EvaluationAck struct {
 
 func (x *EvaluationAck) Reset() {
 	*x = EvaluationAck{}
-	mi := &file_proto_coordinator_proto_msgTypes[68]
+	mi := &file_proto_coordinator_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6968,7 +6326,7 @@ func (x *EvaluationAck) String() string {
 func (*EvaluationAck) ProtoMessage() {}
 
 func (x *EvaluationAck) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[68]
+	mi := &file_proto_coordinator_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6981,7 +6339,7 @@ func (x *EvaluationAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluationAck.ProtoReflect.Descriptor instead.
 func (*EvaluationAck) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{68}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{62}
 }
 
 // Fence has the folders and URLs to which a job is confined. A job without one has the rights of the processes.
@@ -6995,7 +6353,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_proto_coordinator_proto_msgTypes[69]
+	mi := &file_proto_coordinator_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7007,7 +6365,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[69]
+	mi := &file_proto_coordinator_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7020,7 +6378,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{69}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Fence) GetRead() []string {
@@ -7595,70 +6953,12 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\x04R\x04step\x12\x1a\n" +
 	"\blocation\x18\x03 \x01(\tR\blocation\x12\x12\n" +
-	"\x04full\x18\x14 \x01(\bR\x04full\"\xb1\x04\n" +
+	"\x04full\x18\x14 \x01(\bR\x04full\"h\n" +
 	"\x06Schema\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x04R\x03run\x12\x14\n" +
 	"\x05phase\x18\x14 \x01(\rR\x05phase\x12\x18\n" +
-	"\aencoded\x18( \x01(\fR\aencoded\x12\x14\n" +
-	"\x03job\x18\x01 \x01(\tB\x02\x18\x01R\x03job\x12\x16\n" +
-	"\x04seed\x18\x03 \x01(\x04B\x02\x18\x01R\x04seed\x12\x18\n" +
-	"\x05lanes\x18\x04 \x01(\rB\x02\x18\x01R\x05lanes\x12!\n" +
-	"\n" +
-	"pre_images\x18\x05 \x01(\rB\x02\x18\x01R\tpreImages\x12,\n" +
-	"\x06tables\x18\x06 \x03(\v2\x10.fathom.v1.TableB\x02\x18\x01R\x06tables\x120\n" +
-	"\x05dense\x18\a \x03(\v2\x16.fathom.v1.DenseTensorB\x02\x18\x01R\x05dense\x12)\n" +
-	"\x0epipeline_depth\x18\b \x01(\rB\x02\x18\x01R\rpipelineDepth\x12\x18\n" +
-	"\x05async\x18\t \x01(\bB\x02\x18\x01R\x05async\x12\x16\n" +
-	"\x04base\x18\x15 \x01(\x04B\x02\x18\x01R\x04base\x12#\n" +
-	"\vcarry_dense\x18\x16 \x01(\bB\x02\x18\x01R\n" +
-	"carryDense\x12\x1f\n" +
-	"\tclip_norm\x18\x1e \x01(\x02B\x02\x18\x01R\bclipNorm\x12#\n" +
-	"\vnoise_scale\x18\x1f \x01(\x02B\x02\x18\x01R\n" +
-	"noiseScale\x12#\n" +
-	"\vnoise_dense\x18  \x03(\rB\x02\x18\x01R\n" +
-	"noiseDense\x12-\n" +
-	"\x06freeze\x18! \x01(\v2\x11.fathom.v1.FreezeB\x02\x18\x01R\x06freeze\"R\n" +
-	"\x06Freeze\x12\x16\n" +
-	"\x06layers\x18\x01 \x01(\rR\x06layers\x12\x16\n" +
-	"\x06active\x18\x02 \x01(\rR\x06active\x12\x14\n" +
-	"\x05every\x18\x03 \x01(\rR\x05every:\x02\x18\x01\"\x9c\x01\n" +
-	"\x05Table\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\rR\x02id\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\x12+\n" +
-	"\acolumns\x18\x03 \x03(\v2\x11.fathom.v1.ColumnR\acolumns\x12\x16\n" +
-	"\x06closed\x18\x14 \x01(\bR\x06closed\x12&\n" +
-	"\x05carry\x18\x15 \x01(\v2\x10.fathom.v1.CarryR\x05carry:\x02\x18\x01\"\x93\x02\n" +
-	"\x05Carry\x12\x16\n" +
-	"\x06column\x18\x01 \x01(\tR\x06column\x12\x12\n" +
-	"\x04norm\x18\x02 \x01(\tR\x04norm\x12\x14\n" +
-	"\x05above\x18\x03 \x01(\x02R\x05above\x12\x18\n" +
-	"\aweights\x18\x04 \x01(\bR\aweights\x12\x12\n" +
-	"\x04from\x18\x05 \x01(\rR\x04from\x12\x16\n" +
-	"\x06always\x18\x06 \x01(\x04R\x06always\x12\x14\n" +
-	"\x05times\x18\a \x01(\tR\x05times\x12\x14\n" +
-	"\x05least\x18\b \x01(\x02R\x05least\x12\x12\n" +
-	"\x04plus\x18\t \x01(\tR\x04plus\x12\x12\n" +
-	"\x04dims\x18\n" +
-	" \x03(\rR\x04dims\x12\x16\n" +
-	"\x06limits\x18\v \x03(\x02R\x06limits\x12\x12\n" +
-	"\x04soft\x18\f \x01(\tR\x04soft:\x02\x18\x01\"y\n" +
-	"\x06Column\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05width\x18\x02 \x01(\rR\x05width\x12#\n" +
-	"\x04init\x18\x03 \x01(\v2\x0f.fathom.v1.InitR\x04init\x12\x1c\n" +
-	"\toptimizer\x18\x04 \x01(\fR\toptimizer:\x02\x18\x01\"4\n" +
-	"\x04Init\x12\x12\n" +
-	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x14\n" +
-	"\x05scale\x18\x02 \x01(\x02R\x05scale:\x02\x18\x01\"\xd0\x01\n" +
-	"\vDenseTensor\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\rR\x02id\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
-	"\x04size\x18\x03 \x01(\rR\x04size\x12#\n" +
-	"\x04init\x18\x04 \x01(\v2\x0f.fathom.v1.InitR\x04init\x12\x1c\n" +
-	"\toptimizer\x18\x05 \x01(\fR\toptimizer\x12\x14\n" +
-	"\x05layer\x18\x1e \x01(\rR\x05layer\x12\x14\n" +
-	"\x05carry\x18\x1f \x01(\bR\x05carry\x12\x16\n" +
-	"\x06values\x18  \x03(\x02R\x06values:\x02\x18\x01\"\xab\x01\n" +
+	"\aencoded\x18( \x01(\fR\aencodedJ\x04\b\x01\x10\x02J\x04\b\x03\x10\n" +
+	"J\x04\b\x15\x10\x16J\x04\b\x16\x10\x17J\x04\b\x1e\x10\"\"\xab\x01\n" +
 	"\n" +
 	"ShardRoute\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x15\n" +
@@ -7785,7 +7085,7 @@ func file_proto_coordinator_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_coordinator_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
+var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_proto_coordinator_proto_goTypes = []any{
 	(Phase)(0),                // 0: fathom.v1.Phase
 	(Role)(0),                 // 1: fathom.v1.Role
@@ -7849,19 +7149,13 @@ var file_proto_coordinator_proto_goTypes = []any{
 	(*RestoreSource)(nil),     // 59: fathom.v1.RestoreSource
 	(*CheckpointOrder)(nil),   // 60: fathom.v1.CheckpointOrder
 	(*Schema)(nil),            // 61: fathom.v1.Schema
-	(*Freeze)(nil),            // 62: fathom.v1.Freeze
-	(*Table)(nil),             // 63: fathom.v1.Table
-	(*Carry)(nil),             // 64: fathom.v1.Carry
-	(*Column)(nil),            // 65: fathom.v1.Column
-	(*Init)(nil),              // 66: fathom.v1.Init
-	(*DenseTensor)(nil),       // 67: fathom.v1.DenseTensor
-	(*ShardRoute)(nil),        // 68: fathom.v1.ShardRoute
-	(*WorkerOrder)(nil),       // 69: fathom.v1.WorkerOrder
-	(*EndedJob)(nil),          // 70: fathom.v1.EndedJob
-	(*EvaluationBlock)(nil),   // 71: fathom.v1.EvaluationBlock
-	(*EvaluationAck)(nil),     // 72: fathom.v1.EvaluationAck
-	(*Fence)(nil),             // 73: fathom.v1.Fence
-	nil,                       // 74: fathom.v1.Score.ValuesEntry
+	(*ShardRoute)(nil),        // 62: fathom.v1.ShardRoute
+	(*WorkerOrder)(nil),       // 63: fathom.v1.WorkerOrder
+	(*EndedJob)(nil),          // 64: fathom.v1.EndedJob
+	(*EvaluationBlock)(nil),   // 65: fathom.v1.EvaluationBlock
+	(*EvaluationAck)(nil),     // 66: fathom.v1.EvaluationAck
+	(*Fence)(nil),             // 67: fathom.v1.Fence
+	nil,                       // 68: fathom.v1.Score.ValuesEntry
 }
 var file_proto_coordinator_proto_depIdxs = []int32{
 	27, // 0: fathom.v1.ListReply.jobs:type_name -> fathom.v1.JobStatus
@@ -7871,7 +7165,7 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	14, // 4: fathom.v1.Follower.caught_up:type_name -> fathom.v1.CaughtUp
 	15, // 5: fathom.v1.FollowLink.files:type_name -> fathom.v1.FollowedFile
 	3,  // 6: fathom.v1.Resharding.state:type_name -> fathom.v1.Resharding.State
-	68, // 7: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
+	62, // 7: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
 	22, // 8: fathom.v1.GroupsReply.replicas:type_name -> fathom.v1.ReplicaStatus
 	26, // 9: fathom.v1.NodesReply.nodes:type_name -> fathom.v1.NodeStatus
 	0,  // 10: fathom.v1.JobStatus.phase:type_name -> fathom.v1.Phase
@@ -7888,7 +7182,7 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	18, // 21: fathom.v1.JobStatus.resharding:type_name -> fathom.v1.Resharding
 	28, // 22: fathom.v1.JobStatus.final_stage:type_name -> fathom.v1.FinalStage
 	36, // 23: fathom.v1.FinalStage.level:type_name -> fathom.v1.Calibration
-	74, // 24: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
+	68, // 24: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
 	36, // 25: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
 	35, // 26: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
 	34, // 27: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
@@ -7899,7 +7193,7 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	44, // 32: fathom.v1.NodeReport.remote_task:type_name -> fathom.v1.RemoteTaskReport
 	27, // 33: fathom.v1.RemoteTask.job:type_name -> fathom.v1.JobStatus
 	43, // 34: fathom.v1.RemoteTask.verify_files:type_name -> fathom.v1.StoredFile
-	73, // 35: fathom.v1.RemoteTask.fence:type_name -> fathom.v1.Fence
+	67, // 35: fathom.v1.RemoteTask.fence:type_name -> fathom.v1.Fence
 	37, // 36: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
 	46, // 37: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
 	48, // 38: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
@@ -7916,61 +7210,54 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	30, // 49: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
 	52, // 50: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
 	58, // 51: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
-	69, // 52: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
+	63, // 52: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
 	42, // 53: fathom.v1.NodeOrder.remote_task:type_name -> fathom.v1.RemoteTask
 	1,  // 54: fathom.v1.Member.role:type_name -> fathom.v1.Role
 	57, // 55: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
 	61, // 56: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
 	59, // 57: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
 	60, // 58: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
-	73, // 59: fathom.v1.GroupOrder.fence:type_name -> fathom.v1.Fence
-	63, // 60: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
-	67, // 61: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
-	62, // 62: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
-	65, // 63: fathom.v1.Table.columns:type_name -> fathom.v1.Column
-	64, // 64: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
-	66, // 65: fathom.v1.Column.init:type_name -> fathom.v1.Init
-	66, // 66: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
-	57, // 67: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
-	2,  // 68: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
-	68, // 69: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
-	70, // 70: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
-	36, // 71: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
-	73, // 72: fathom.v1.WorkerOrder.fence:type_name -> fathom.v1.Fence
-	0,  // 73: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
-	4,  // 74: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
-	6,  // 75: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
-	8,  // 76: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
-	8,  // 77: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
-	9,  // 78: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
-	23, // 79: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
-	24, // 80: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
-	19, // 81: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
-	8,  // 82: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
-	10, // 83: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
-	12, // 84: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
-	17, // 85: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
-	41, // 86: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
-	71, // 87: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
-	5,  // 88: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
-	7,  // 89: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
-	27, // 90: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
-	27, // 91: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
-	27, // 92: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
-	25, // 93: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
-	26, // 94: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
-	20, // 95: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
-	21, // 96: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
-	13, // 97: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
-	13, // 98: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
-	27, // 99: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
-	56, // 100: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
-	72, // 101: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
-	88, // [88:102] is the sub-list for method output_type
-	74, // [74:88] is the sub-list for method input_type
-	74, // [74:74] is the sub-list for extension type_name
-	74, // [74:74] is the sub-list for extension extendee
-	0,  // [0:74] is the sub-list for field type_name
+	67, // 59: fathom.v1.GroupOrder.fence:type_name -> fathom.v1.Fence
+	57, // 60: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
+	2,  // 61: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
+	62, // 62: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
+	64, // 63: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
+	36, // 64: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
+	67, // 65: fathom.v1.WorkerOrder.fence:type_name -> fathom.v1.Fence
+	0,  // 66: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
+	4,  // 67: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
+	6,  // 68: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
+	8,  // 69: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
+	8,  // 70: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
+	9,  // 71: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
+	23, // 72: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
+	24, // 73: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
+	19, // 74: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
+	8,  // 75: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
+	10, // 76: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
+	12, // 77: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
+	17, // 78: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
+	41, // 79: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
+	65, // 80: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
+	5,  // 81: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
+	7,  // 82: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
+	27, // 83: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
+	27, // 84: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
+	27, // 85: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
+	25, // 86: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
+	26, // 87: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
+	20, // 88: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
+	21, // 89: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
+	13, // 90: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
+	13, // 91: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
+	27, // 92: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
+	56, // 93: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
+	66, // 94: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
+	81, // [81:95] is the sub-list for method output_type
+	67, // [67:81] is the sub-list for method input_type
+	67, // [67:67] is the sub-list for extension type_name
+	67, // [67:67] is the sub-list for extension extendee
+	0,  // [0:67] is the sub-list for field type_name
 }
 
 func init() { file_proto_coordinator_proto_init() }
@@ -7986,7 +7273,7 @@ func file_proto_coordinator_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_coordinator_proto_rawDesc), len(file_proto_coordinator_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   71,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

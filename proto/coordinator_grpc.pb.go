@@ -462,8 +462,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Followers is the service of the command line for jobs that follow files. It is apart from
-// Control, whose client in Go others may have implemented.
+// Followers is the service of the command line for jobs that follow files.
 type FollowersClient interface {
 	// Follow lets the cluster train on every new file, or corrects what became of some.
 	Follow(ctx context.Context, in *FollowRequest, opts ...grpc.CallOption) (*Follower, error)
@@ -503,8 +502,7 @@ func (c *followersClient) Following(ctx context.Context, in *FollowingRequest, o
 // All implementations must embed UnimplementedFollowersServer
 // for forward compatibility.
 //
-// Followers is the service of the command line for jobs that follow files. It is apart from
-// Control, whose client in Go others may have implemented.
+// Followers is the service of the command line for jobs that follow files.
 type FollowersServer interface {
 	// Follow lets the cluster train on every new file, or corrects what became of some.
 	Follow(context.Context, *FollowRequest) (*Follower, error)
@@ -611,7 +609,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Shards is the service of the command line for a job's shards; see Followers for why it is apart.
+// Shards is the service of the command line for a job's shards.
 type ShardsClient interface {
 	// Reshard stores that a job is to have another number of shards, and answers at once. The job's
 	// status tells how far that is. Asking for the same number again changes nothing.
@@ -640,7 +638,7 @@ func (c *shardsClient) Reshard(ctx context.Context, in *ReshardRequest, opts ...
 // All implementations must embed UnimplementedShardsServer
 // for forward compatibility.
 //
-// Shards is the service of the command line for a job's shards; see Followers for why it is apart.
+// Shards is the service of the command line for a job's shards.
 type ShardsServer interface {
 	// Reshard stores that a job is to have another number of shards, and answers at once. The job's
 	// status tells how far that is. Asking for the same number again changes nothing.
