@@ -260,6 +260,74 @@ func (Resharding_State) EnumDescriptor() ([]byte, []int) {
 	return file_proto_coordinator_proto_rawDescGZIP(), []int{14, 0}
 }
 
+// The comment of each kind names the fields that it reads.
+type RemoteTask_Kind int32
+
+const (
+	RemoteTask_KIND_UNSPECIFIED     RemoteTask_Kind = 0
+	RemoteTask_KIND_VERIFY_FILES    RemoteTask_Kind = 1 // fails unless verify_files, below verify_location, match their checksums
+	RemoteTask_KIND_SORT_RANGE      RemoteTask_Kind = 2 // adds the sorted weights of the key range sort_range to the checkpoint
+	RemoteTask_KIND_SCORE_CANDIDATE RemoteTask_Kind = 3 // scores a candidate of a serving budget's search, and adds the result to the checkpoint
+	RemoteTask_KIND_COMPARE_MODELS  RemoteTask_Kind = 4 // compares the checkpoint with the model that the update in contest continues
+	RemoteTask_KIND_REVIEW_FILES    RemoteTask_Kind = 5 // has the publishing gate check the data files in review against the checkpoint
+	RemoteTask_KIND_JUDGE_MODEL     RemoteTask_Kind = 6 // runs the publishing gate on the job and its checkpoint
+	RemoteTask_KIND_ADD_MODEL       RemoteTask_Kind = 7 // exports the checkpoint to the model store, under the name
+	RemoteTask_KIND_EXPLAIN_MODEL   RemoteTask_Kind = 8 // writes the job's result.json, with baselines and importances, beside the model of the name
+)
+
+// Enum value maps for RemoteTask_Kind.
+var (
+	RemoteTask_Kind_name = map[int32]string{
+		0: "KIND_UNSPECIFIED",
+		1: "KIND_VERIFY_FILES",
+		2: "KIND_SORT_RANGE",
+		3: "KIND_SCORE_CANDIDATE",
+		4: "KIND_COMPARE_MODELS",
+		5: "KIND_REVIEW_FILES",
+		6: "KIND_JUDGE_MODEL",
+		7: "KIND_ADD_MODEL",
+		8: "KIND_EXPLAIN_MODEL",
+	}
+	RemoteTask_Kind_value = map[string]int32{
+		"KIND_UNSPECIFIED":     0,
+		"KIND_VERIFY_FILES":    1,
+		"KIND_SORT_RANGE":      2,
+		"KIND_SCORE_CANDIDATE": 3,
+		"KIND_COMPARE_MODELS":  4,
+		"KIND_REVIEW_FILES":    5,
+		"KIND_JUDGE_MODEL":     6,
+		"KIND_ADD_MODEL":       7,
+		"KIND_EXPLAIN_MODEL":   8,
+	}
+)
+
+func (x RemoteTask_Kind) Enum() *RemoteTask_Kind {
+	p := new(RemoteTask_Kind)
+	*p = x
+	return p
+}
+
+func (x RemoteTask_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RemoteTask_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_proto_coordinator_proto_enumTypes[4].Descriptor()
+}
+
+func (RemoteTask_Kind) Type() protoreflect.EnumType {
+	return &file_proto_coordinator_proto_enumTypes[4]
+}
+
+func (x RemoteTask_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RemoteTask_Kind.Descriptor instead.
+func (RemoteTask_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{38, 0}
+}
+
 type SubmitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Spec  []byte                 `protobuf:"bytes,1,opt,name=spec,proto3" json:"spec,omitempty"` // the job as resolved JSON (proto/job)
@@ -3787,31 +3855,26 @@ func (x *NodeReport) GetRemoteTask() *RemoteTaskReport {
 	return nil
 }
 
-// RemoteTask is work on a whole model that a node does for the coordinator. It only adds files to a store, which the
-// coordinator then finds there, so it may be repeated or come late.
+// RemoteTask is work on a whole model that a worker or a server does for the coordinator. A task only adds files to a
+// checkpoint or a model store, where the coordinator then finds them, so it may be repeated or come late.
 type RemoteTask struct {
-	state      protoimpl.MessageState `protogen:"open.v1"`
-	Id         string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Checkpoint string                 `protobuf:"bytes,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // of the model
-	Models     string                 `protobuf:"bytes,3,opt,name=models,proto3" json:"models,omitempty"`         // the model store
-	// With a name the model is exported to the store, with a job the publishing gate judges it, and with both its result is written.
-	Name string     `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
-	Job  *JobStatus `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
-	Once bool       `protobuf:"varint,6,opt,name=once,proto3" json:"once,omitempty"` // the job is not a follower's
-	// A remote task with these two fields, and no others, fails unless the files below the location match their checksums.
-	VerifyLocation string        `protobuf:"bytes,7,opt,name=verify_location,json=verifyLocation,proto3" json:"verify_location,omitempty"`
-	VerifyFiles    []*StoredFile `protobuf:"bytes,8,rep,name=verify_files,json=verifyFiles,proto3" json:"verify_files,omitempty"`
-	// JSON: a task of a serving budget's search, whose files are to be added to the checkpoint. It needs no other field but that.
-	Candidate []byte `protobuf:"bytes,9,opt,name=candidate,proto3" json:"candidate,omitempty"`
-	// The number of a range of the checkpoint, whose sorted weights are to be added to it. It needs no other field either.
-	SortRange *uint32 `protobuf:"varint,10,opt,name=sort_range,json=sortRange,proto3,oneof" json:"sort_range,omitempty"`
-	// JSON: an update, on whose files the checkpoint is to be compared with the model that the update continues.
-	Contest []byte `protobuf:"bytes,11,opt,name=contest,proto3" json:"contest,omitempty"`
-	// JSON: files of earlier days, which the publishing gate is to check against the checkpoint before a retraining reads them.
-	Review        []byte `protobuf:"bytes,12,opt,name=review,proto3" json:"review,omitempty"`
-	Fence         *Fence `protobuf:"bytes,90,opt,name=fence,proto3" json:"fence,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Kind           RemoteTask_Kind        `protobuf:"varint,13,opt,name=kind,proto3,enum=fathom.v1.RemoteTask_Kind" json:"kind,omitempty"`
+	Id             string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Checkpoint     string                 `protobuf:"bytes,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // location of the model's checkpoint
+	Models         string                 `protobuf:"bytes,3,opt,name=models,proto3" json:"models,omitempty"`         // location of the model store
+	Name           string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`             // the model's folder in that store
+	Job            *JobStatus             `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`               // the job that has trained the model
+	Once           bool                   `protobuf:"varint,6,opt,name=once,proto3" json:"once,omitempty"`            // the job is not a follower's
+	VerifyLocation string                 `protobuf:"bytes,7,opt,name=verify_location,json=verifyLocation,proto3" json:"verify_location,omitempty"`
+	VerifyFiles    []*StoredFile          `protobuf:"bytes,8,rep,name=verify_files,json=verifyFiles,proto3" json:"verify_files,omitempty"`
+	Candidate      []byte                 `protobuf:"bytes,9,opt,name=candidate,proto3" json:"candidate,omitempty"`                    // JSON of a frontier.Order
+	SortRange      uint32                 `protobuf:"varint,10,opt,name=sort_range,json=sortRange,proto3" json:"sort_range,omitempty"` // index among the checkpoint's files
+	Contest        []byte                 `protobuf:"bytes,11,opt,name=contest,proto3" json:"contest,omitempty"`                       // JSON of the update's job, whose data files both models are scored on
+	Review         []byte                 `protobuf:"bytes,12,opt,name=review,proto3" json:"review,omitempty"`                         // JSON of a gate.Reviewed: files of earlier days that a retraining is to read
+	Fence          *Fence                 `protobuf:"bytes,90,opt,name=fence,proto3" json:"fence,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RemoteTask) Reset() {
@@ -3842,6 +3905,13 @@ func (x *RemoteTask) ProtoReflect() protoreflect.Message {
 // Deprecated: Use RemoteTask.ProtoReflect.Descriptor instead.
 func (*RemoteTask) Descriptor() ([]byte, []int) {
 	return file_proto_coordinator_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *RemoteTask) GetKind() RemoteTask_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return RemoteTask_KIND_UNSPECIFIED
 }
 
 func (x *RemoteTask) GetId() string {
@@ -3908,8 +3978,8 @@ func (x *RemoteTask) GetCandidate() []byte {
 }
 
 func (x *RemoteTask) GetSortRange() uint32 {
-	if x != nil && x.SortRange != nil {
-		return *x.SortRange
+	if x != nil {
+		return x.SortRange
 	}
 	return 0
 }
@@ -6749,9 +6819,10 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"memoryFull\x12\x18\n" +
 	"\aleaving\x18\x1d \x01(\bR\aleaving\x12<\n" +
 	"\vremote_task\x18< \x01(\v2\x1b.fathom.v1.RemoteTaskReportR\n" +
-	"remoteTask\"\xb2\x03\n" +
+	"remoteTask\"\xa5\x05\n" +
 	"\n" +
-	"RemoteTask\x12\x0e\n" +
+	"RemoteTask\x12.\n" +
+	"\x04kind\x18\r \x01(\x0e2\x1a.fathom.v1.RemoteTask.KindR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
 	"checkpoint\x18\x02 \x01(\tR\n" +
@@ -6762,14 +6833,23 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04once\x18\x06 \x01(\bR\x04once\x12'\n" +
 	"\x0fverify_location\x18\a \x01(\tR\x0everifyLocation\x128\n" +
 	"\fverify_files\x18\b \x03(\v2\x15.fathom.v1.StoredFileR\vverifyFiles\x12\x1c\n" +
-	"\tcandidate\x18\t \x01(\fR\tcandidate\x12\"\n" +
+	"\tcandidate\x18\t \x01(\fR\tcandidate\x12\x1d\n" +
 	"\n" +
 	"sort_range\x18\n" +
-	" \x01(\rH\x00R\tsortRange\x88\x01\x01\x12\x18\n" +
+	" \x01(\rR\tsortRange\x12\x18\n" +
 	"\acontest\x18\v \x01(\fR\acontest\x12\x16\n" +
 	"\x06review\x18\f \x01(\fR\x06review\x12&\n" +
-	"\x05fence\x18Z \x01(\v2\x10.fathom.v1.FenceR\x05fenceB\r\n" +
-	"\v_sort_range\"N\n" +
+	"\x05fence\x18Z \x01(\v2\x10.fathom.v1.FenceR\x05fence\"\xd4\x01\n" +
+	"\x04Kind\x12\x14\n" +
+	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11KIND_VERIFY_FILES\x10\x01\x12\x13\n" +
+	"\x0fKIND_SORT_RANGE\x10\x02\x12\x18\n" +
+	"\x14KIND_SCORE_CANDIDATE\x10\x03\x12\x17\n" +
+	"\x13KIND_COMPARE_MODELS\x10\x04\x12\x15\n" +
+	"\x11KIND_REVIEW_FILES\x10\x05\x12\x14\n" +
+	"\x10KIND_JUDGE_MODEL\x10\x06\x12\x12\n" +
+	"\x0eKIND_ADD_MODEL\x10\a\x12\x16\n" +
+	"\x12KIND_EXPLAIN_MODEL\x10\b\"N\n" +
 	"\n" +
 	"StoredFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -7084,180 +7164,182 @@ func file_proto_coordinator_proto_rawDescGZIP() []byte {
 	return file_proto_coordinator_proto_rawDescData
 }
 
-var file_proto_coordinator_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_proto_coordinator_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
 var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_proto_coordinator_proto_goTypes = []any{
 	(Phase)(0),                // 0: fathom.v1.Phase
 	(Role)(0),                 // 1: fathom.v1.Role
 	(Task)(0),                 // 2: fathom.v1.Task
 	(Resharding_State)(0),     // 3: fathom.v1.Resharding.State
-	(*SubmitRequest)(nil),     // 4: fathom.v1.SubmitRequest
-	(*SubmitReply)(nil),       // 5: fathom.v1.SubmitReply
-	(*ListRequest)(nil),       // 6: fathom.v1.ListRequest
-	(*ListReply)(nil),         // 7: fathom.v1.ListReply
-	(*StatusRequest)(nil),     // 8: fathom.v1.StatusRequest
-	(*CancelRequest)(nil),     // 9: fathom.v1.CancelRequest
-	(*FollowRequest)(nil),     // 10: fathom.v1.FollowRequest
-	(*FollowJob)(nil),         // 11: fathom.v1.FollowJob
-	(*FollowingRequest)(nil),  // 12: fathom.v1.FollowingRequest
-	(*Follower)(nil),          // 13: fathom.v1.Follower
-	(*CaughtUp)(nil),          // 14: fathom.v1.CaughtUp
-	(*FollowedFile)(nil),      // 15: fathom.v1.FollowedFile
-	(*FollowLink)(nil),        // 16: fathom.v1.FollowLink
-	(*ReshardRequest)(nil),    // 17: fathom.v1.ReshardRequest
-	(*Resharding)(nil),        // 18: fathom.v1.Resharding
-	(*CheckpointRequest)(nil), // 19: fathom.v1.CheckpointRequest
-	(*CheckpointInfo)(nil),    // 20: fathom.v1.CheckpointInfo
-	(*GroupsReply)(nil),       // 21: fathom.v1.GroupsReply
-	(*ReplicaStatus)(nil),     // 22: fathom.v1.ReplicaStatus
-	(*NodesRequest)(nil),      // 23: fathom.v1.NodesRequest
-	(*DrainRequest)(nil),      // 24: fathom.v1.DrainRequest
-	(*NodesReply)(nil),        // 25: fathom.v1.NodesReply
-	(*NodeStatus)(nil),        // 26: fathom.v1.NodeStatus
-	(*JobStatus)(nil),         // 27: fathom.v1.JobStatus
-	(*FinalStage)(nil),        // 28: fathom.v1.FinalStage
-	(*Publication)(nil),       // 29: fathom.v1.Publication
-	(*FieldStatus)(nil),       // 30: fathom.v1.FieldStatus
-	(*Part)(nil),              // 31: fathom.v1.Part
-	(*Inherited)(nil),         // 32: fathom.v1.Inherited
-	(*Notice)(nil),            // 33: fathom.v1.Notice
-	(*Score)(nil),             // 34: fathom.v1.Score
-	(*ScoreBin)(nil),          // 35: fathom.v1.ScoreBin
-	(*Calibration)(nil),       // 36: fathom.v1.Calibration
-	(*TableStatus)(nil),       // 37: fathom.v1.TableStatus
-	(*IdCount)(nil),           // 38: fathom.v1.IdCount
-	(*RoleUsage)(nil),         // 39: fathom.v1.RoleUsage
-	(*SplitInfo)(nil),         // 40: fathom.v1.SplitInfo
-	(*NodeReport)(nil),        // 41: fathom.v1.NodeReport
-	(*RemoteTask)(nil),        // 42: fathom.v1.RemoteTask
-	(*StoredFile)(nil),        // 43: fathom.v1.StoredFile
-	(*RemoteTaskReport)(nil),  // 44: fathom.v1.RemoteTaskReport
-	(*GroupReport)(nil),       // 45: fathom.v1.GroupReport
-	(*CheckpointReport)(nil),  // 46: fathom.v1.CheckpointReport
-	(*CheckpointFile)(nil),    // 47: fathom.v1.CheckpointFile
-	(*HashMark)(nil),          // 48: fathom.v1.HashMark
-	(*WorkerReport)(nil),      // 49: fathom.v1.WorkerReport
-	(*FieldMeasures)(nil),     // 50: fathom.v1.FieldMeasures
-	(*DataReport)(nil),        // 51: fathom.v1.DataReport
-	(*FieldFit)(nil),          // 52: fathom.v1.FieldFit
-	(*FieldVectors)(nil),      // 53: fathom.v1.FieldVectors
-	(*LaneReport)(nil),        // 54: fathom.v1.LaneReport
-	(*Failure)(nil),           // 55: fathom.v1.Failure
-	(*NodeOrder)(nil),         // 56: fathom.v1.NodeOrder
-	(*Member)(nil),            // 57: fathom.v1.Member
-	(*GroupOrder)(nil),        // 58: fathom.v1.GroupOrder
-	(*RestoreSource)(nil),     // 59: fathom.v1.RestoreSource
-	(*CheckpointOrder)(nil),   // 60: fathom.v1.CheckpointOrder
-	(*Schema)(nil),            // 61: fathom.v1.Schema
-	(*ShardRoute)(nil),        // 62: fathom.v1.ShardRoute
-	(*WorkerOrder)(nil),       // 63: fathom.v1.WorkerOrder
-	(*EndedJob)(nil),          // 64: fathom.v1.EndedJob
-	(*EvaluationBlock)(nil),   // 65: fathom.v1.EvaluationBlock
-	(*EvaluationAck)(nil),     // 66: fathom.v1.EvaluationAck
-	(*Fence)(nil),             // 67: fathom.v1.Fence
-	nil,                       // 68: fathom.v1.Score.ValuesEntry
+	(RemoteTask_Kind)(0),      // 4: fathom.v1.RemoteTask.Kind
+	(*SubmitRequest)(nil),     // 5: fathom.v1.SubmitRequest
+	(*SubmitReply)(nil),       // 6: fathom.v1.SubmitReply
+	(*ListRequest)(nil),       // 7: fathom.v1.ListRequest
+	(*ListReply)(nil),         // 8: fathom.v1.ListReply
+	(*StatusRequest)(nil),     // 9: fathom.v1.StatusRequest
+	(*CancelRequest)(nil),     // 10: fathom.v1.CancelRequest
+	(*FollowRequest)(nil),     // 11: fathom.v1.FollowRequest
+	(*FollowJob)(nil),         // 12: fathom.v1.FollowJob
+	(*FollowingRequest)(nil),  // 13: fathom.v1.FollowingRequest
+	(*Follower)(nil),          // 14: fathom.v1.Follower
+	(*CaughtUp)(nil),          // 15: fathom.v1.CaughtUp
+	(*FollowedFile)(nil),      // 16: fathom.v1.FollowedFile
+	(*FollowLink)(nil),        // 17: fathom.v1.FollowLink
+	(*ReshardRequest)(nil),    // 18: fathom.v1.ReshardRequest
+	(*Resharding)(nil),        // 19: fathom.v1.Resharding
+	(*CheckpointRequest)(nil), // 20: fathom.v1.CheckpointRequest
+	(*CheckpointInfo)(nil),    // 21: fathom.v1.CheckpointInfo
+	(*GroupsReply)(nil),       // 22: fathom.v1.GroupsReply
+	(*ReplicaStatus)(nil),     // 23: fathom.v1.ReplicaStatus
+	(*NodesRequest)(nil),      // 24: fathom.v1.NodesRequest
+	(*DrainRequest)(nil),      // 25: fathom.v1.DrainRequest
+	(*NodesReply)(nil),        // 26: fathom.v1.NodesReply
+	(*NodeStatus)(nil),        // 27: fathom.v1.NodeStatus
+	(*JobStatus)(nil),         // 28: fathom.v1.JobStatus
+	(*FinalStage)(nil),        // 29: fathom.v1.FinalStage
+	(*Publication)(nil),       // 30: fathom.v1.Publication
+	(*FieldStatus)(nil),       // 31: fathom.v1.FieldStatus
+	(*Part)(nil),              // 32: fathom.v1.Part
+	(*Inherited)(nil),         // 33: fathom.v1.Inherited
+	(*Notice)(nil),            // 34: fathom.v1.Notice
+	(*Score)(nil),             // 35: fathom.v1.Score
+	(*ScoreBin)(nil),          // 36: fathom.v1.ScoreBin
+	(*Calibration)(nil),       // 37: fathom.v1.Calibration
+	(*TableStatus)(nil),       // 38: fathom.v1.TableStatus
+	(*IdCount)(nil),           // 39: fathom.v1.IdCount
+	(*RoleUsage)(nil),         // 40: fathom.v1.RoleUsage
+	(*SplitInfo)(nil),         // 41: fathom.v1.SplitInfo
+	(*NodeReport)(nil),        // 42: fathom.v1.NodeReport
+	(*RemoteTask)(nil),        // 43: fathom.v1.RemoteTask
+	(*StoredFile)(nil),        // 44: fathom.v1.StoredFile
+	(*RemoteTaskReport)(nil),  // 45: fathom.v1.RemoteTaskReport
+	(*GroupReport)(nil),       // 46: fathom.v1.GroupReport
+	(*CheckpointReport)(nil),  // 47: fathom.v1.CheckpointReport
+	(*CheckpointFile)(nil),    // 48: fathom.v1.CheckpointFile
+	(*HashMark)(nil),          // 49: fathom.v1.HashMark
+	(*WorkerReport)(nil),      // 50: fathom.v1.WorkerReport
+	(*FieldMeasures)(nil),     // 51: fathom.v1.FieldMeasures
+	(*DataReport)(nil),        // 52: fathom.v1.DataReport
+	(*FieldFit)(nil),          // 53: fathom.v1.FieldFit
+	(*FieldVectors)(nil),      // 54: fathom.v1.FieldVectors
+	(*LaneReport)(nil),        // 55: fathom.v1.LaneReport
+	(*Failure)(nil),           // 56: fathom.v1.Failure
+	(*NodeOrder)(nil),         // 57: fathom.v1.NodeOrder
+	(*Member)(nil),            // 58: fathom.v1.Member
+	(*GroupOrder)(nil),        // 59: fathom.v1.GroupOrder
+	(*RestoreSource)(nil),     // 60: fathom.v1.RestoreSource
+	(*CheckpointOrder)(nil),   // 61: fathom.v1.CheckpointOrder
+	(*Schema)(nil),            // 62: fathom.v1.Schema
+	(*ShardRoute)(nil),        // 63: fathom.v1.ShardRoute
+	(*WorkerOrder)(nil),       // 64: fathom.v1.WorkerOrder
+	(*EndedJob)(nil),          // 65: fathom.v1.EndedJob
+	(*EvaluationBlock)(nil),   // 66: fathom.v1.EvaluationBlock
+	(*EvaluationAck)(nil),     // 67: fathom.v1.EvaluationAck
+	(*Fence)(nil),             // 68: fathom.v1.Fence
+	nil,                       // 69: fathom.v1.Score.ValuesEntry
 }
 var file_proto_coordinator_proto_depIdxs = []int32{
-	27, // 0: fathom.v1.ListReply.jobs:type_name -> fathom.v1.JobStatus
-	11, // 1: fathom.v1.FollowRequest.begin:type_name -> fathom.v1.FollowJob
-	15, // 2: fathom.v1.Follower.waiting:type_name -> fathom.v1.FollowedFile
-	16, // 3: fathom.v1.Follower.links:type_name -> fathom.v1.FollowLink
-	14, // 4: fathom.v1.Follower.caught_up:type_name -> fathom.v1.CaughtUp
-	15, // 5: fathom.v1.FollowLink.files:type_name -> fathom.v1.FollowedFile
+	28, // 0: fathom.v1.ListReply.jobs:type_name -> fathom.v1.JobStatus
+	12, // 1: fathom.v1.FollowRequest.begin:type_name -> fathom.v1.FollowJob
+	16, // 2: fathom.v1.Follower.waiting:type_name -> fathom.v1.FollowedFile
+	17, // 3: fathom.v1.Follower.links:type_name -> fathom.v1.FollowLink
+	15, // 4: fathom.v1.Follower.caught_up:type_name -> fathom.v1.CaughtUp
+	16, // 5: fathom.v1.FollowLink.files:type_name -> fathom.v1.FollowedFile
 	3,  // 6: fathom.v1.Resharding.state:type_name -> fathom.v1.Resharding.State
-	62, // 7: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
-	22, // 8: fathom.v1.GroupsReply.replicas:type_name -> fathom.v1.ReplicaStatus
-	26, // 9: fathom.v1.NodesReply.nodes:type_name -> fathom.v1.NodeStatus
+	63, // 7: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
+	23, // 8: fathom.v1.GroupsReply.replicas:type_name -> fathom.v1.ReplicaStatus
+	27, // 9: fathom.v1.NodesReply.nodes:type_name -> fathom.v1.NodeStatus
 	0,  // 10: fathom.v1.JobStatus.phase:type_name -> fathom.v1.Phase
-	34, // 11: fathom.v1.JobStatus.scores:type_name -> fathom.v1.Score
-	37, // 12: fathom.v1.JobStatus.tables:type_name -> fathom.v1.TableStatus
-	39, // 13: fathom.v1.JobStatus.usage:type_name -> fathom.v1.RoleUsage
-	40, // 14: fathom.v1.JobStatus.splits:type_name -> fathom.v1.SplitInfo
-	20, // 15: fathom.v1.JobStatus.checkpoints:type_name -> fathom.v1.CheckpointInfo
-	33, // 16: fathom.v1.JobStatus.notices:type_name -> fathom.v1.Notice
-	32, // 17: fathom.v1.JobStatus.inherited:type_name -> fathom.v1.Inherited
-	31, // 18: fathom.v1.JobStatus.parts:type_name -> fathom.v1.Part
-	30, // 19: fathom.v1.JobStatus.fields:type_name -> fathom.v1.FieldStatus
-	29, // 20: fathom.v1.JobStatus.publication:type_name -> fathom.v1.Publication
-	18, // 21: fathom.v1.JobStatus.resharding:type_name -> fathom.v1.Resharding
-	28, // 22: fathom.v1.JobStatus.final_stage:type_name -> fathom.v1.FinalStage
-	36, // 23: fathom.v1.FinalStage.level:type_name -> fathom.v1.Calibration
-	68, // 24: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
-	36, // 25: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
-	35, // 26: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
-	34, // 27: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
-	36, // 28: fathom.v1.Calibration.tasks:type_name -> fathom.v1.Calibration
-	38, // 29: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
-	45, // 30: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
-	49, // 31: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
-	44, // 32: fathom.v1.NodeReport.remote_task:type_name -> fathom.v1.RemoteTaskReport
-	27, // 33: fathom.v1.RemoteTask.job:type_name -> fathom.v1.JobStatus
-	43, // 34: fathom.v1.RemoteTask.verify_files:type_name -> fathom.v1.StoredFile
-	67, // 35: fathom.v1.RemoteTask.fence:type_name -> fathom.v1.Fence
-	37, // 36: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
-	46, // 37: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
-	48, // 38: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
-	47, // 39: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
-	51, // 40: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
-	54, // 41: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
-	55, // 42: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
-	50, // 43: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
-	33, // 44: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
-	40, // 45: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
-	33, // 46: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
-	31, // 47: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
-	53, // 48: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
-	30, // 49: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
-	52, // 50: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
-	58, // 51: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
-	63, // 52: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
-	42, // 53: fathom.v1.NodeOrder.remote_task:type_name -> fathom.v1.RemoteTask
-	1,  // 54: fathom.v1.Member.role:type_name -> fathom.v1.Role
-	57, // 55: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
-	61, // 56: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
-	59, // 57: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
-	60, // 58: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
-	67, // 59: fathom.v1.GroupOrder.fence:type_name -> fathom.v1.Fence
-	57, // 60: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
-	2,  // 61: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
-	62, // 62: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
-	64, // 63: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
-	36, // 64: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
-	67, // 65: fathom.v1.WorkerOrder.fence:type_name -> fathom.v1.Fence
-	0,  // 66: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
-	4,  // 67: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
-	6,  // 68: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
-	8,  // 69: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
-	8,  // 70: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
-	9,  // 71: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
-	23, // 72: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
-	24, // 73: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
-	19, // 74: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
-	8,  // 75: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
-	10, // 76: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
-	12, // 77: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
-	17, // 78: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
-	41, // 79: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
-	65, // 80: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
-	5,  // 81: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
-	7,  // 82: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
-	27, // 83: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
-	27, // 84: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
-	27, // 85: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
-	25, // 86: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
-	26, // 87: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
-	20, // 88: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
-	21, // 89: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
-	13, // 90: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
-	13, // 91: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
-	27, // 92: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
-	56, // 93: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
-	66, // 94: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
-	81, // [81:95] is the sub-list for method output_type
-	67, // [67:81] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	35, // 11: fathom.v1.JobStatus.scores:type_name -> fathom.v1.Score
+	38, // 12: fathom.v1.JobStatus.tables:type_name -> fathom.v1.TableStatus
+	40, // 13: fathom.v1.JobStatus.usage:type_name -> fathom.v1.RoleUsage
+	41, // 14: fathom.v1.JobStatus.splits:type_name -> fathom.v1.SplitInfo
+	21, // 15: fathom.v1.JobStatus.checkpoints:type_name -> fathom.v1.CheckpointInfo
+	34, // 16: fathom.v1.JobStatus.notices:type_name -> fathom.v1.Notice
+	33, // 17: fathom.v1.JobStatus.inherited:type_name -> fathom.v1.Inherited
+	32, // 18: fathom.v1.JobStatus.parts:type_name -> fathom.v1.Part
+	31, // 19: fathom.v1.JobStatus.fields:type_name -> fathom.v1.FieldStatus
+	30, // 20: fathom.v1.JobStatus.publication:type_name -> fathom.v1.Publication
+	19, // 21: fathom.v1.JobStatus.resharding:type_name -> fathom.v1.Resharding
+	29, // 22: fathom.v1.JobStatus.final_stage:type_name -> fathom.v1.FinalStage
+	37, // 23: fathom.v1.FinalStage.level:type_name -> fathom.v1.Calibration
+	69, // 24: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
+	37, // 25: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
+	36, // 26: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
+	35, // 27: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
+	37, // 28: fathom.v1.Calibration.tasks:type_name -> fathom.v1.Calibration
+	39, // 29: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
+	46, // 30: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
+	50, // 31: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
+	45, // 32: fathom.v1.NodeReport.remote_task:type_name -> fathom.v1.RemoteTaskReport
+	4,  // 33: fathom.v1.RemoteTask.kind:type_name -> fathom.v1.RemoteTask.Kind
+	28, // 34: fathom.v1.RemoteTask.job:type_name -> fathom.v1.JobStatus
+	44, // 35: fathom.v1.RemoteTask.verify_files:type_name -> fathom.v1.StoredFile
+	68, // 36: fathom.v1.RemoteTask.fence:type_name -> fathom.v1.Fence
+	38, // 37: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
+	47, // 38: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
+	49, // 39: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
+	48, // 40: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
+	52, // 41: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
+	55, // 42: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
+	56, // 43: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
+	51, // 44: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
+	34, // 45: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
+	41, // 46: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
+	34, // 47: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
+	32, // 48: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
+	54, // 49: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
+	31, // 50: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
+	53, // 51: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
+	59, // 52: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
+	64, // 53: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
+	43, // 54: fathom.v1.NodeOrder.remote_task:type_name -> fathom.v1.RemoteTask
+	1,  // 55: fathom.v1.Member.role:type_name -> fathom.v1.Role
+	58, // 56: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
+	62, // 57: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
+	60, // 58: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
+	61, // 59: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
+	68, // 60: fathom.v1.GroupOrder.fence:type_name -> fathom.v1.Fence
+	58, // 61: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
+	2,  // 62: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
+	63, // 63: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
+	65, // 64: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
+	37, // 65: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
+	68, // 66: fathom.v1.WorkerOrder.fence:type_name -> fathom.v1.Fence
+	0,  // 67: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
+	5,  // 68: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
+	7,  // 69: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
+	9,  // 70: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
+	9,  // 71: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
+	10, // 72: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
+	24, // 73: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
+	25, // 74: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
+	20, // 75: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
+	9,  // 76: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
+	11, // 77: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
+	13, // 78: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
+	18, // 79: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
+	42, // 80: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
+	66, // 81: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
+	6,  // 82: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
+	8,  // 83: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
+	28, // 84: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
+	28, // 85: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
+	28, // 86: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
+	26, // 87: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
+	27, // 88: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
+	21, // 89: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
+	22, // 90: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
+	14, // 91: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
+	14, // 92: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
+	28, // 93: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
+	57, // 94: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
+	67, // 95: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
+	82, // [82:96] is the sub-list for method output_type
+	68, // [68:82] is the sub-list for method input_type
+	68, // [68:68] is the sub-list for extension type_name
+	68, // [68:68] is the sub-list for extension extendee
+	0,  // [0:68] is the sub-list for field type_name
 }
 
 func init() { file_proto_coordinator_proto_init() }
@@ -7266,13 +7348,12 @@ func file_proto_coordinator_proto_init() {
 		return
 	}
 	file_proto_coordinator_proto_msgTypes[26].OneofWrappers = []any{}
-	file_proto_coordinator_proto_msgTypes[38].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_coordinator_proto_rawDesc), len(file_proto_coordinator_proto_rawDesc)),
-			NumEnums:      4,
+			NumEnums:      5,
 			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   4,

@@ -38,7 +38,7 @@ func (m *Manager) report(ctx context.Context, f *follower, link *chain.Link) err
 	if m.reporter == nil {
 		return nil
 	}
-	order := &proto.RemoteTask{Checkpoint: link.Checkpoint, Models: f.record.Models, Name: link.Name()}
+	order := &proto.RemoteTask{Kind: proto.RemoteTask_KIND_EXPLAIN_MODEL, Checkpoint: link.Checkpoint, Models: f.record.Models, Name: link.Name()}
 	err := m.commit(ctx, func(jobs Jobs) (_ *Write, err error) {
 		if e := jobs.Named(link.Job); e != nil && e.GetModelHash() == link.Hash {
 			order.Job, err = jobs.Status(e.Number)

@@ -22,25 +22,25 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// Exporting a large model and scoring it for the publishing gate take memory, scratch space and traffic that grow with
-// the model, so the coordinator has them done on another node, as remote tasks. A remote task only adds files to the store.
-// The coordinator then takes the same steps as without it, finds the files there, and alone moves the pointer. So
-// a remote task needs no fencing, and one that no node can do is merely done by the coordinator.
+// Exporting a large model and scoring it for the publishing gate take memory, scratch space and traffic that grow with the
+// model, so the coordinator sends that work to another node as a remote task. A task only adds files to the store. The coordinator
+// then takes the same steps as without it, finds the files there, and alone moves the store's pointer. So a task needs no
+// fencing token, and the coordinator itself does a task that no node can do.
 
 const (
-	// taskTries is how often nodes are asked.
+	// taskTries is how many nodes are asked to do one task.
 	taskTries = 3
-	// runnerWait is how long a remote task waits while no node can take it: they may be restarting, or looking for this leader.
+	// runnerWait is how long a task waits while no node can take it: they may be restarting, or looking for this leader.
 	runnerWait = 10 * time.Second
-	// A remote task is late after baseTimeout, and rowTimeout for each row of the model or byteTimeout for each byte to verify.
+	// A task is late after baseTimeout, plus rowTimeout for each row of the model or byteTimeout for each byte to verify.
 	baseTimeout, rowTimeout, byteTimeout = 30 * time.Second, 20 * time.Microsecond, 100 * time.Nanosecond
-	// readingTimeout is the most that an explanation gets for reading the data.
+	// readingTimeout is the most that an explanation gets on top of that, for reading the data.
 	readingTimeout = 5 * time.Minute
 	// reportTime is how long nodes take to report to a new leader.
 	reportTime = time.Second
 	// explainTimeout ends an explanation, without which the model is published.
 	explainTimeout = 30 * time.Minute
-	// tick is how often time alone is looked at.
+	// tick is the period of the checks for late tasks and lost nodes.
 	tick = 100 * time.Millisecond
 )
 
@@ -55,30 +55,31 @@ type Runner struct {
 	Done, Error string
 }
 
-// Dispatcher hands out remote tasks: one at a time, or several that do not depend on each other. They are in memory only.
+// Dispatcher sends remote tasks to nodes for one leadership: one task at a time, or several that do not depend on each other.
+// It stores nothing. A nil Dispatcher has no nodes.
 type Dispatcher struct {
 	// Runners lists the nodes, servers first.
 	Runners func() []Runner
 	// Ordered is called when a node has a new order. It may be nil.
 	Ordered func()
 	Log     *slog.Logger
-	// Rows is the size of the smallest model that is worth a remote task.
+	// Rows is the number of embedding rows from which a model is worth a remote task.
 	Rows uint64
-	// Term is that of the leadership, which began at Elected.
+	// Term identifies the leadership, which began at Elected.
 	Term    uint64
 	Elected time.Time
 
-	// orders has the remote task of each node that has one, by its name.
+	// orders maps the name of a busy node to its task.
 	orders sync.Map
 	// news is nil while nobody waits for a report.
 	news atomic.Pointer[chan struct{}]
 	// mu is held during a remote task.
 	mu    sync.Mutex
 	count atomic.Uint64
-	// ended guards what follows while several are under way.
+	// ended guards last and took while several tasks are under way.
 	ended sync.Mutex
-	last  string        // the node that has done the last one
-	took  time.Duration // there
+	last  string        // the node that has done the last task
+	took  time.Duration // how long that task took
 }
 
 type dispatcherKey struct{}
@@ -135,7 +136,7 @@ func elsewhere(ctx context.Context, order *proto.RemoteTask, timeout time.Durati
 	return err
 }
 
-// Of is what a node is ordered to do, or nil.
+// Of returns the task of a node, or nil.
 func (d *Dispatcher) Of(node string) *proto.RemoteTask {
 	found, _ := d.orders.Load(node)
 	order, _ := found.(*proto.RemoteTask)
@@ -161,8 +162,8 @@ func (d *Dispatcher) delegate(ctx context.Context, order *proto.RemoteTask) erro
 	return d.run(ctx, order, timeout)
 }
 
-// runner gives a remote task to an idle node: one that has not failed at it while such a node lives, rather the favorite, and rather a worker, whose
-// memory holds no shards. It has no name if there is none. With queue, it waits for as long as nodes are busy with other remote tasks.
+// runner assigns a task to an idle node. It prefers nodes that have not failed at the task, then the favorite, and then workers,
+// whose memory holds no shards. The result has no name if no node is found. With queue, it waits while nodes are busy with other tasks.
 func (d *Dispatcher) runner(ctx context.Context, order *proto.RemoteTask, favorite string, failed []Runner, queue bool) (found Runner) {
 	hasFailed := func(n Runner) bool {
 		return slices.ContainsFunc(failed, func(f Runner) bool { return f.Name == n.Name })
@@ -210,23 +211,18 @@ func (d *Dispatcher) runner(ctx context.Context, order *proto.RemoteTask, favori
 
 // fit lists the nodes that can do a remote task.
 func (d *Dispatcher) fit(order *proto.RemoteTask) []Runner {
-	return slices.DeleteFunc(d.Runners(), func(n Runner) bool { return len(order.GetCandidate()) > 0 && !n.Worker })
+	needsWorker := order.GetKind() == proto.RemoteTask_KIND_SCORE_CANDIDATE
+	return slices.DeleteFunc(d.Runners(), func(n Runner) bool { return needsWorker && !n.Worker })
 }
 
-// runAll is run for remote tasks of one kind, on as many nodes as there are. It calls done after each, and ends at the first that fails.
-func (d *Dispatcher) runAll(ctx context.Context, orders []*proto.RemoteTask, timeout time.Duration, done func()) error {
+// runAll runs tasks of one kind in parallel, on as many nodes as there are. It ends at the first task that fails.
+func (d *Dispatcher) runAll(ctx context.Context, orders []*proto.RemoteTask, timeout time.Duration) error {
 	all, ctx := errgroup.WithContext(ctx)
 	for i, order := range orders {
 		if i == 0 {
 			all.SetLimit(max(1, len(d.fit(order))))
 		}
-		all.Go(func() error {
-			err := d.run(ctx, order, timeout)
-			if err == nil {
-				done()
-			}
-			return err
-		})
+		all.Go(func() error { return d.run(ctx, order, timeout) })
 	}
 	return all.Wait()
 }

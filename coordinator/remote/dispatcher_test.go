@@ -57,7 +57,7 @@ func TestRemoteTasksAreSharedAndALostNodeCostsOnlyItsOwn(t *testing.T) {
 		for _, name := range "123456" {
 			orders = append(orders, &proto.RemoteTask{Name: string(name)})
 		}
-		err := d.runAll(t.Context(), orders, time.Hour, func() {})
+		err := d.runAll(t.Context(), orders, time.Hour)
 		if took := time.Since(began); err != nil || len(since) != 7 || len(begun) != 6 || took > 3*time.Minute+time.Second {
 			t.Errorf("after %v, the remote tasks were begun so often: %v: %v", took, begun, err)
 		}

@@ -21,20 +21,20 @@ func worthDividing(m *checkpoint.Manifest) bool {
 
 // sort has the ranges sorted that a remote task's export will read.
 func (d *Dispatcher) sort(ctx context.Context, order *proto.RemoteTask, m *checkpoint.Manifest, timeout time.Duration) {
-	if j, err := job.FromJSON(m.Spec); err != nil || j.Spec.Budget.Serves() && (order.GetName() != "" || !j.Gated()) {
+	if j, err := job.FromJSON(m.Spec); err != nil || j.Spec.Budget.Serves() && (order.GetKind() == proto.RemoteTask_KIND_ADD_MODEL || !j.Gated()) {
 		return // only the gate reads the full model of a job with a serving budget
 	}
 	var orders []*proto.RemoteTask
 	err := stored.With(ctx, order.GetCheckpoint(), func(b checkpoint.Bucket) error {
 		ranges, err := artifact.Unsorted(ctx, b, m)
 		for _, i := range ranges {
-			orders = append(orders, &proto.RemoteTask{Checkpoint: order.GetCheckpoint(), SortRange: new(uint32(i))})
+			orders = append(orders, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_SORT_RANGE, Checkpoint: order.GetCheckpoint(), SortRange: uint32(i)})
 		}
 		return err
 	})
 	if err == nil && len(d.Runners()) > 1 {
 		last, took := d.last, d.took // which are about exports
-		err = d.runAll(ctx, orders, timeout, func() {})
+		err = d.runAll(ctx, orders, timeout)
 		d.last, d.took = last, took
 	}
 	if err != nil && ctx.Err() == nil {
@@ -44,7 +44,7 @@ func (d *Dispatcher) sort(ctx context.Context, order *proto.RemoteTask, m *check
 
 // forgetSorted deletes the ranges after the remote task that adds the model to its store.
 func (d *Dispatcher) forgetSorted(ctx context.Context, order *proto.RemoteTask) {
-	if order.GetName() == "" {
+	if order.GetKind() != proto.RemoteTask_KIND_ADD_MODEL {
 		return
 	}
 	err := stored.With(ctx, order.GetCheckpoint(), func(b checkpoint.Bucket) error { return checkpoint.Delete(ctx, b, artifact.SortedFolder) })

@@ -230,7 +230,7 @@ func (t *Team) begin(order frontier.Order, worker string) error {
 	t.running[a.task] = a
 	go func() {
 		var took time.Duration
-		a.doneBy, took, a.err = t.dispatcher.runOn(ctx, &proto.RemoteTask{Checkpoint: t.checkpoint, Candidate: text}, worker, t.timeout)
+		a.doneBy, took, a.err = t.dispatcher.runOn(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_SCORE_CANDIDATE, Checkpoint: t.checkpoint, Candidate: text}, worker, t.timeout)
 		t.dispatcher.Log.Debug("a task of the search has ended", "task", string(text), "worker", worker, "took", took, "error", a.err)
 		a.ended.Store(true)
 		select {

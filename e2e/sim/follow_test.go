@@ -64,7 +64,7 @@ func (f *following) Remove(context.Context, string, string) error { return nil }
 
 // Publish reads the checkpoint with its bases, which must give its hash.
 func (f *following) Publish(ctx context.Context, models, name, from string) error {
-	coordinator.Delegate(ctx, &proto.RemoteTask{Checkpoint: from, Models: models, Name: name})
+	coordinator.Delegate(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_ADD_MODEL, Checkpoint: from, Models: models, Name: name})
 	b, err := checkpoint.Open(ctx, from)
 	if err != nil {
 		return err

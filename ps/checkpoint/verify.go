@@ -93,7 +93,8 @@ func (v *Verifier) Damaged(ctx context.Context, location string, files []Base) (
 	}
 	key := func(f Base) any { return [...]string{location, f.Name, stamps[f.Name], f.SHA256} }
 	var due []Base
-	task, size := &proto.RemoteTask{VerifyLocation: location}, int64(0)
+	var size int64
+	task := &proto.RemoteTask{Kind: proto.RemoteTask_KIND_VERIFY_FILES, VerifyLocation: location}
 	for _, f := range files {
 		if _, sound := v.trusted.Load(key(f)); !sound && !slices.Contains(due, f) {
 			due, size = append(due, f), size+f.Bytes

@@ -26,8 +26,9 @@ import (
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
-// Exporter takes the steps for the models of a store. It keeps two models open, so that a checkpoint is exported once for
-// the gate and the store, and the published model is not read again for every file. They are only a cache.
+// Exporter turns checkpoints into the models of a model store: it runs the publishing gate on them, exports them, and verifies
+// the stored files. It caches two open models, so that a checkpoint is exported once for both the gate and the store, and the
+// published model is not read again for every update. The zero value is ready to use.
 type Exporter struct {
 	// DataRoot is where this machine has the data; empty: where the job says.
 	DataRoot string
@@ -37,7 +38,7 @@ type Exporter struct {
 	search budget.Worker
 
 	mu sync.Mutex
-	// published is the model that was last seen to be the newest of its store, and staged the last export that is not in one yet.
+	// published is the store's newest model as it was last seen. staged is the last export, until it is added to the store.
 	published *artifact.Artifact
 	staged    *staged
 }
@@ -180,7 +181,7 @@ func (x *Exporter) open(ctx context.Context, s *staged) (_ *artifact.Artifact, e
 	return s.model, err
 }
 
-// Judge runs the publishing gate on the job of a remote task. elsewhere is as in gate.Candidate.
+// Judge runs the publishing gate on a task's job. elsewhere is true on a worker or a server, and false on the coordinator.
 func (x *Exporter) Judge(ctx context.Context, e *proto.RemoteTask, elsewhere bool) (v *report.Verdict, err error) {
 	if err := x.lock(ctx); err != nil {
 		return nil, err
@@ -221,7 +222,7 @@ func (x *Exporter) Judge(ctx context.Context, e *proto.RemoteTask, elsewhere boo
 	return v, err
 }
 
-// Compare holds the contest of a remote task. elsewhere is as in gate.Candidate.
+// Compare scores a task's retrained model against the model that its update continues. elsewhere is as for Judge.
 func (x *Exporter) Compare(ctx context.Context, e *proto.RemoteTask, elsewhere bool) (gate.Contest, error) {
 	update, err := job.FromJSON(e.GetContest())
 	if err != nil {
@@ -231,7 +232,7 @@ func (x *Exporter) Compare(ctx context.Context, e *proto.RemoteTask, elsewhere b
 	return gate.Compare(ctx, update, e.GetCheckpoint(), elsewhere)
 }
 
-// Add exports the checkpoint of a remote task as the store's model of its name, unless that is there. With repair, it replaces a damaged one.
+// Add exports a task's checkpoint to the store, unless the model is there already. With repair, it replaces a damaged model.
 func (x *Exporter) Add(ctx context.Context, e *proto.RemoteTask, repair bool) (err error) {
 	if err := x.lock(ctx); err != nil {
 		return err

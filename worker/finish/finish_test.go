@@ -16,17 +16,12 @@ import (
 	"github.com/fathom-train/fathom/worker/untrained"
 )
 
-func TestARemoteTaskIsKnownByItsFields(t *testing.T) {
-	for want, e := range map[taskKind]*proto.RemoteTask{
-		verifyFiles:  {VerifyLocation: "store/000001", Name: "000001"},
-		sortWeights:  {Checkpoint: "c", SortRange: new(uint32(0))},
-		searchBudget: {Checkpoint: "c", Candidate: []byte("{}")},
-		judgeModel:   {Checkpoint: "c", Models: "store"},
-		addModel:     {Checkpoint: "c", Models: "store", Name: "000001"},
-		explainModel: {Models: "store", Name: "000001", Job: &proto.JobStatus{}},
-	} {
-		if got := kindOf(e); got != want {
-			t.Errorf("%v is of kind %d, want %d", e, got, want)
+// A task of another version of fathom must fail, so that the coordinator does the work itself.
+func TestARemoteTaskOfAnUnknownKindIsRefused(t *testing.T) {
+	for _, kind := range []proto.RemoteTask_Kind{proto.RemoteTask_KIND_UNSPECIFIED, 99} {
+		err := new(Exporter).RunTask(t.Context(), &proto.RemoteTask{Kind: kind, Models: t.TempDir(), Name: "000001"})
+		if err == nil || !strings.Contains(err.Error(), "no remote task of kind") {
+			t.Errorf("kind %v: %v", kind, err)
 		}
 	}
 }

@@ -22,79 +22,54 @@ import (
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
-// taskKind is what a remote task asks for. The message tells it only by which of its fields are set.
-type taskKind int
-
-const (
-	verifyFiles taskKind = iota
-	sortWeights
-	searchBudget
-	compareModels
-	reviewFiles
-	judgeModel
-	addModel
-	explainModel
-)
-
-func kindOf(e *proto.RemoteTask) taskKind {
-	switch {
-	case e.GetVerifyLocation() != "":
-		return verifyFiles
-	case e.SortRange != nil:
-		return sortWeights
-	case len(e.GetCandidate()) > 0:
-		return searchBudget
-	case len(e.GetContest()) > 0:
-		return compareModels
-	case len(e.GetReview()) > 0:
-		return reviewFiles
-	case e.GetName() == "":
-		return judgeModel
-	case e.GetJob() == nil:
-		return addModel
-	}
-	return explainModel
-}
-
-// RunTask takes a step for a coordinator, on a worker or a server.
+// RunTask does a coordinator's remote task on this node, which is a worker or a server.
 func (x *Exporter) RunTask(ctx context.Context, e *proto.RemoteTask) error {
 	ctx = bucket.Confine(ctx, e.GetFence())
-	kind := kindOf(e)
-	switch kind {
-	case verifyFiles:
+	switch e.GetKind() {
+	case proto.RemoteTask_KIND_VERIFY_FILES:
 		return x.Verifier.RunTask(ctx, e)
-	case sortWeights:
+	case proto.RemoteTask_KIND_SORT_RANGE:
 		return sortRange(ctx, e.GetCheckpoint(), int(e.GetSortRange()))
-	}
-	if kind == searchBudget {
+	case proto.RemoteTask_KIND_SCORE_CANDIDATE:
 		return x.search.Score(ctx, e, x.DataRoot)
+	case proto.RemoteTask_KIND_COMPARE_MODELS:
+		return x.withStore(ctx, e, func() error {
+			_, err := x.Compare(ctx, e, true)
+			return err
+		})
+	case proto.RemoteTask_KIND_REVIEW_FILES:
+		return x.withStore(ctx, e, func() error {
+			_, err := gate.Review(ctx, e.GetReview(), e.GetCheckpoint(), x.DataRoot, true)
+			return err
+		})
+	case proto.RemoteTask_KIND_JUDGE_MODEL:
+		return x.withStore(ctx, e, func() error {
+			_, err := x.Judge(ctx, e, true)
+			return err
+		})
+	case proto.RemoteTask_KIND_ADD_MODEL:
+		return x.withStore(ctx, e, func() error { return x.Add(ctx, e, true) })
+	case proto.RemoteTask_KIND_EXPLAIN_MODEL:
+		return x.withStore(ctx, e, func() error { return x.explain(ctx, e) })
 	}
+	return fmt.Errorf("it knows no remote task of kind %v: run one version of fathom on all nodes", e.GetKind())
+}
+
+// withStore runs a task that needs the model store, after checking that this node can write there. The task gets all
+// processors, and the memory that a budget's search has held.
+func (x *Exporter) withStore(ctx context.Context, e *proto.RemoteTask, run func() error) error {
 	x.search.Free()
-	defer parallel.SetThreads(parallel.AllThreads()) // the steps take all processors
-	// The node's role may not allow it to write.
+	defer parallel.SetThreads(parallel.AllThreads())
 	err := trained.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 	if err != nil {
 		return fmt.Errorf("it cannot write to the model store: %w", err)
 	}
-	if kind == compareModels {
-		_, err := x.Compare(ctx, e, true)
-		return err
+	if e.GetName() != "" { // the task writes into the folder of a model
+		if err := sameStore(ctx, e); err != nil {
+			return err
+		}
 	}
-	if kind == reviewFiles {
-		_, err := gate.Review(ctx, e.GetReview(), e.GetCheckpoint(), x.DataRoot, true)
-		return err
-	}
-	if kind == judgeModel {
-		_, err := x.Judge(ctx, e, true)
-		return err
-	}
-	if err := sameStore(ctx, e); err != nil {
-		return err
-	}
-	if kind == addModel {
-		return x.Add(ctx, e, true)
-	}
-	return x.explain(ctx, e)
+	return run()
 }
 
 // sortRange does the part of an export that needs only one range of the checkpoint at a location.

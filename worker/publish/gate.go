@@ -21,7 +21,7 @@ func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint st
 	if err != nil {
 		return nil, err
 	}
-	v, err := p.judge(ctx, &proto.RemoteTask{Checkpoint: checkpoint, Models: s.GetPublication().GetModels(), Job: s})
+	v, err := p.judge(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_JUDGE_MODEL, Checkpoint: checkpoint, Models: s.GetPublication().GetModels(), Job: s})
 	if err != nil || v == nil || v.Passed {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (p *Publisher) CompareCorrected(ctx context.Context, models string, update 
 }
 
 func (p *Publisher) contest(ctx context.Context, models string, update *job.Job, checkpoint string) (gate.Contest, error) {
-	e := &proto.RemoteTask{Checkpoint: checkpoint, Models: models, Contest: update.JSON()}
+	e := &proto.RemoteTask{Kind: proto.RemoteTask_KIND_COMPARE_MODELS, Checkpoint: checkpoint, Models: models, Contest: update.JSON()}
 	coordinator.Delegate(ctx, e)
 	c, err := p.exporter.Compare(ctx, e, false)
 	c.Scores = show.Clip(c.Scores, reasonMax)

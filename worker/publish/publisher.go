@@ -50,7 +50,7 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 			return next.record(ctx)
 		}
 	}
-	if err := p.admit(ctx, m, next, &proto.RemoteTask{Checkpoint: from, Models: models, Job: s, Once: true}); err != nil {
+	if err := p.admit(ctx, m, next, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_JUDGE_MODEL, Checkpoint: from, Models: models, Job: s, Once: true}); err != nil {
 		return "", err
 	}
 	name, err := claim(ctx, models, result, next.spent)
@@ -64,10 +64,10 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 	if err := hashEntry(models, next.hash).begin(ctx); err != nil {
 		return "", err
 	}
-	if err := p.add(ctx, &proto.RemoteTask{Checkpoint: from, Models: models, Name: name, Once: true}); err != nil {
+	if err := p.add(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_ADD_MODEL, Checkpoint: from, Models: models, Name: name, Once: true}); err != nil {
 		return "", err
 	}
-	if err := p.Report(ctx, &proto.RemoteTask{Checkpoint: from, Models: models, Name: name, Job: s, Once: true}); err != nil {
+	if err := p.Report(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_EXPLAIN_MODEL, Checkpoint: from, Models: models, Name: name, Job: s, Once: true}); err != nil {
 		return "", err
 	}
 	if err := artifact.MoveNewest(ctx, models, func(current string) (string, error) {

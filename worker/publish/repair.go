@@ -41,7 +41,7 @@ func (p *Publisher) Repair(ctx context.Context, models string, kept map[string]s
 		}
 		why := errors.New("later models need its other files")
 		if !needed[e.Name] {
-			why = p.add(ctx, &proto.RemoteTask{Checkpoint: kept[e.Name], Models: models, Name: e.Name})
+			why = p.add(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_ADD_MODEL, Checkpoint: kept[e.Name], Models: models, Name: e.Name})
 		}
 		switch {
 		case why == nil:

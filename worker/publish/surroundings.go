@@ -100,7 +100,7 @@ func modelName(number uint64) string { return fmt.Sprintf("%06d", number) }
 // Publish exports a checkpoint as the model of a name, unless it is there already, and lets the pointer to
 // the newest name it.
 func (p *Publisher) Publish(ctx context.Context, models, name, from string) error {
-	if err := p.add(ctx, &proto.RemoteTask{Checkpoint: from, Models: models, Name: name}); err != nil {
+	if err := p.add(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_ADD_MODEL, Checkpoint: from, Models: models, Name: name}); err != nil {
 		return err
 	}
 	if is, err := p.exporter.Broken(ctx, models, name); is || err != nil {

@@ -60,7 +60,7 @@ func (*Publisher) Review(ctx context.Context, models string, j *job.Job, periods
 	if err != nil {
 		return nil, err
 	}
-	coordinator.Delegate(ctx, &proto.RemoteTask{Checkpoint: checkpoint, Models: models, Review: encoded})
+	coordinator.Delegate(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_REVIEW_FILES, Checkpoint: checkpoint, Models: models, Review: encoded})
 	found, err := gate.Review(ctx, encoded, checkpoint, "", false)
 	return findingsOf(found), err
 }
