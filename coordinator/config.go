@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
@@ -39,8 +40,6 @@ type Config struct {
 	Submit []byte
 	// Publish is the place of models that the model of that job goes to; empty: none.
 	Publish string
-	// Publisher is needed for Publish, and to continue from the newest model at such a place.
-	Publisher Publisher
 	// Follow is what a new leader begins to follow unless the cluster has ever followed files;
 	// nil: nothing.
 	Follow     *proto.FollowJob
@@ -60,8 +59,8 @@ type Config struct {
 	Allowed Places
 	// OneVersion pauses jobs while a server or a worker has another version of fathom than the coordinator.
 	OneVersion bool
-	// Surroundings let the coordinator follow files; nil: it cannot.
-	Surroundings Surroundings
+	// Storage lets the coordinator follow files, publish models, and continue from a model store. With nil, it does none of these.
+	Storage follower.Storage
 	// ChainedRows is the number of rows from which a follower's checkpoints are incremental (default 50,000).
 	ChainedRows uint64
 	// Relays decides whether a job's dense tensors, which have these sizes, go through the relays (default job.Job.Relays).
@@ -117,8 +116,8 @@ func (c Config) Validate() error {
 	if len(c.Etcd) == 0 && c.Store == nil {
 		faults = append(faults, errors.New("etcd: at least one URL is needed"))
 	}
-	if c.Publish != "" && (c.Submit == nil || c.Publisher == nil) {
-		faults = append(faults, errors.New("publish: a job to submit and a publisher are needed"))
+	if c.Publish != "" && (c.Submit == nil || c.Storage == nil) {
+		faults = append(faults, errors.New("publish: a job to submit and a storage are needed"))
 	}
 	if c.CheckpointDir != "" {
 		faults = append(faults, stored.CheckLocation(c.CheckpointDir))

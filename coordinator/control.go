@@ -124,7 +124,7 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 	j = l.sized(j, asked.Open, time.Now())
 	l.mu.Unlock()
 	if asked.Publish != "" {
-		if l.publisher == nil {
+		if l.storage == nil {
 			return nil, errors.New("this coordinator cannot publish models")
 		}
 		asked.Written = follower.Written(j)

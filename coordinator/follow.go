@@ -3,51 +3,15 @@ package coordinator
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator/follower"
-	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/proto"
 )
 
-// Continuous training is in package follower. This file has its exported names and its requests.
-
-type (
-	// FollowedFile is a file that a coordinator follows.
-	FollowedFile = follower.FollowedFile
-	// Surroundings give a follower access to data files and the model store.
-	Surroundings follower.Surroundings
-	// Gate is implemented by Surroundings that check a job before its model is published.
-	Gate follower.Gate
-	// Rejection is why the publishing gate has stopped a follower's job.
-	Rejection = follower.Rejection
-	// Withdrawals is implemented by Surroundings whose model stores record rollbacks.
-	Withdrawals follower.Withdrawals
-	// Repairs is implemented by Surroundings that can verify published models.
-	Repairs = follower.Repairs
-	// Publisher adds the model of a single job to a model store.
-	Publisher follower.Publisher
-	// HeldBack is the error of a Publisher whose gate has stopped the model, with the reasons.
-	HeldBack []string
-)
-
-func (h HeldBack) Error() string { return "held back by the publishing gate: " + strings.Join(h, "; ") }
-
-// Reasons returns why the model is held back.
-func (h HeldBack) Reasons() []string { return h }
-
-// ModelsMax is how many models a follower keeps at most.
-const ModelsMax = follower.ModelsMax
-
-// ErrModelInUse is returned by Surroundings.Remove for a model that has to stay, such as one with a label.
-var ErrModelInUse = follower.ErrModelInUse
-
-// Delegate is for Surroundings and Publishers, with the context that they were given: it has the remote task done on a worker
-// or a server, if the model is large. Afterwards the caller does whatever is left of it.
-func Delegate(ctx context.Context, e *proto.RemoteTask) { remote.Delegate(ctx, e) }
+// Continual training is in package follower. This file has its requests.
 
 // Following reports what the cluster follows.
 func (c *controlService) Following(ctx context.Context, _ *proto.FollowingRequest) (*proto.Follower, error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fathom-train/fathom/coordinator/follower"
+	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 )
@@ -22,7 +23,7 @@ type gatedFolder struct {
 	meanwhile func() error
 }
 
-func (f gatedFolder) Judge(_ context.Context, s *proto.JobStatus, _ string) (*Rejection, error) {
+func (f gatedFolder) Judge(_ context.Context, s *proto.JobStatus, _ string) (*chain.Rejection, error) {
 	j, err := job.FromJSON(s.GetSpec())
 	if err == nil && f.meanwhile != nil {
 		err = f.meanwhile()
@@ -30,7 +31,7 @@ func (f gatedFolder) Judge(_ context.Context, s *proto.JobStatus, _ string) (*Re
 	if err != nil {
 		return nil, err
 	}
-	r := &Rejection{Files: map[string]string{}}
+	r := &chain.Rejection{Files: map[string]string{}}
 	for _, name := range j.Spec.Data.Train {
 		if strings.Contains(name, "bad") {
 			r.Files[name] = "it has no clicks"
@@ -59,7 +60,7 @@ func TestVerdictsAndReleasesOutliveTheStore(t *testing.T) {
 		dir, f := twoModels(t, c)
 		next := func(r *proto.FollowRequest, files uint64, held ...string) {
 			t.Helper()
-			ctl, stop := c.fresh(Config{Surroundings: gatedFolder{folder: f}}, "d")
+			ctl, stop := c.fresh(Config{Storage: gatedFolder{folder: f}}, "d")
 			defer stop()
 			ask(t, ctl, follow(dir))
 			ask(t, ctl, r)
@@ -81,7 +82,7 @@ func TestNothingIsPublishedWithoutAVerdict(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		f := &folder{models: map[string]string{}}
 		working := make(chan struct{})
-		s, _ := c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Surroundings: gatedFolder{f, func() error {
+		s, _ := c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Storage: gatedFolder{f, func() error {
 			select {
 			case <-working:
 				return nil
@@ -133,7 +134,7 @@ func TestNothingIsPublishedWithoutAVerdict(t *testing.T) {
 func TestAFileThatIsRepairedBeforeItIsCheckedIsTrainedAgain(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		f := &folder{models: map[string]string{}}
-		ctl, _ := c.fresh(Config{Surroundings: gatedFolder{f, func() error {
+		ctl, _ := c.fresh(Config{Storage: gatedFolder{f, func() error {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			f.files[0].Version = "repaired"
@@ -147,7 +148,7 @@ func TestAFileThatIsRepairedBeforeItIsCheckedIsTrainedAgain(t *testing.T) {
 	})
 }
 
-// stubborn is a Publisher whose gate stops every model.
+// stubborn is a Storage whose gate stops every model.
 type stubborn struct {
 	*folder
 	asked chan struct{}
@@ -155,13 +156,13 @@ type stubborn struct {
 
 func (p stubborn) PublishJob(context.Context, string, *proto.JobStatus, string) (string, error) {
 	p.asked <- struct{}{}
-	return "", HeldBack{"it is worse"}
+	return "", follower.HeldBack{"it is worse"}
 }
 
 func TestAnInitialJobThatIsHeldBackIsPublishedByALeaderThatOverrulesTheGate(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		p := stubborn{&folder{models: map[string]string{}}, make(chan struct{}, 1000)}
-		cfg := Config{Submit: spec(t, "first", nil), Publish: t.TempDir(), Publisher: p}
+		cfg := Config{Submit: spec(t, "first", nil), Publish: t.TempDir(), Storage: p}
 		ctl, stop := c.fresh(cfg, "d")
 		awaitInitial(t, ctl, func(s *proto.JobStatus) bool {
 			return slices.Equal(s.GetPublication().GetHeldBack(), []string{"it is worse"})
@@ -170,7 +171,7 @@ func TestAnInitialJobThatIsHeldBackIsPublishedByALeaderThatOverrulesTheGate(t *t
 		if stop(); len(p.asked) != 1 {
 			t.Errorf("the model was exported and checked %d times", len(p.asked))
 		}
-		cfg.Node, cfg.Store, cfg.Publisher = "c1", c.memory.Open(), p.folder
+		cfg.Node, cfg.Store, cfg.Storage = "c1", c.memory.Open(), p.folder
 		c.coordinatorOf(cfg)
 		awaitInitial(t, c.control("c1"), published)
 	})

@@ -21,8 +21,11 @@ type host struct{ l *leader }
 func (h host) load(ctx context.Context, s *Service) (err error) {
 	l, term := h.l, uint64(h.l.rights.Term())
 	l.dispatcher = remote.Dispatcher{Runners: h.runners, Ordered: l.poke, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
-	l.publication = follower.Publication{Cluster: h, Publisher: s.publisher, Dispatcher: &l.dispatcher, Log: l.log, Job: s.publishedJob, Written: s.written, Models: s.models, Term: term}
-	l.follower, err = follower.Load(ctx, follower.Config{Cluster: h, Surroundings: s.surroundings, Dispatcher: &l.dispatcher, Log: l.log,
+	if s.storage != nil {
+		s.storage.SetDispatcher(&l.dispatcher)
+	}
+	l.publication = follower.Publication{Cluster: h, Storage: s.storage, Log: l.log, Job: s.publishedJob, Written: s.written, Models: s.models, Term: term}
+	l.follower, err = follower.Load(ctx, follower.Config{Cluster: h, Storage: s.storage, Dispatcher: &l.dispatcher, Log: l.log,
 		Prefix: l.keys.cluster, Identity: l.identity, ChainedRows: s.chainedRows, AwaitsFile: s.follows != nil}, s.store)
 	return err
 }

@@ -46,7 +46,7 @@ func ask(t *testing.T, ctl *control.Control, r *proto.FollowRequest) *proto.Foll
 // twoModels leaves a place with the models of 01.csv and 02.csv, and no cluster.
 func twoModels(t *testing.T, c *cluster) (dir string, f *folder) {
 	dir, f = t.TempDir(), &folder{models: map[string]string{}}
-	ctl, stop := c.fresh(Config{Surroundings: f}, "d")
+	ctl, stop := c.fresh(Config{Storage: f}, "d")
 	ask(t, ctl, follow(dir))
 	for i, name := range []string{"01.csv", "02.csv"} {
 		f.arrive(name)
@@ -62,7 +62,7 @@ func TestAFollowerOutlivesItsStore(t *testing.T) {
 		dir, f := twoModels(t, c)
 		next := func(r *proto.FollowRequest, until func(*proto.Follower) bool) *proto.Follower {
 			t.Helper()
-			ctl, stop := c.fresh(Config{Surroundings: f}, "d")
+			ctl, stop := c.fresh(Config{Storage: f}, "d")
 			defer stop()
 			ask(t, ctl, follow(dir))
 			ask(t, ctl, r)
@@ -117,7 +117,7 @@ func TestAPlaceThatCannotBeContinuedIsRefused(t *testing.T) {
 			if err := spoil(dir, f, r.Begin); err != nil {
 				t.Fatal(err)
 			}
-			ctl, _ := c.fresh(Config{Surroundings: f, Follow: r.Begin}, "d")
+			ctl, _ := c.fresh(Config{Storage: f, Follow: r.Begin}, "d")
 			if _, err := ctl.Follow(t.Context(), r); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), want) {
 				t.Errorf("%v, want a refusal with %q", err, want)
 			}
@@ -143,7 +143,7 @@ func TestAPlaceWithoutAListIsContinuedFromItsNewestModel(t *testing.T) {
 			r.Begin.SkipPresent, r.Begin.Sets = true, append(r.Begin.Sets, "spec.from.model="+model)
 			return r
 		}
-		ctl, _ := c.fresh(Config{Surroundings: f, Publisher: f}, "d")
+		ctl, _ := c.fresh(Config{Storage: f}, "d")
 		if _, err := ctl.Follow(t.Context(), from(f.models["000001"])); status.Code(err) != codes.InvalidArgument {
 			t.Errorf("from an older model: %v", err)
 		}
@@ -171,11 +171,11 @@ func TestAnOlderClusterDoesNotTakeThePlaceBack(t *testing.T) {
 		dir, f := twoModels(t, c)
 		old := c.memory
 		f.arrive("03.csv")
-		ctl, stop := c.fresh(Config{Surroundings: f}, "d")
+		ctl, stop := c.fresh(Config{Storage: f}, "d")
 		ask(t, ctl, follow(dir))
 		awaitFollower(t, ctl, trainedOn(3))
 		stop()
-		c.coordinatorOf(Config{Node: "c0", Store: old.Open(), Logger: c.log, Surroundings: f})
+		c.coordinatorOf(Config{Node: "c0", Store: old.Open(), Logger: c.log, Storage: f})
 		awaitFollower(t, c.control("c0"), func(f *proto.Follower) bool { return strings.Contains(f.GetTrouble(), "another cluster") })
 		if f.newest != "000003" {
 			t.Errorf("the newest model is %s", f.newest)
@@ -192,17 +192,17 @@ func TestTheChainOfAnEarlierVersionIsListed(t *testing.T) {
 			links = append(links, fmt.Sprintf(`{"number":%d,"state":"aside","why":"left out","files":[{"name":"%03d.csv","size":1}]}`, i+1, i))
 		}
 		storeLinks(t, c.memory.Open(), links...)
-		_, stop := c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Surroundings: &folder{}})
+		_, stop := c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Storage: &folder{}})
 		dir := ask(t, c.control("c0"), &proto.FollowRequest{}).GetModels()
 		eventually(t, "the list is written", func() bool {
 			_, err := os.Stat(filepath.Join(dir, follower.ListName))
 			return err == nil
 		})
 		stop()
-		ctl, stop := c.fresh(Config{Surroundings: &folder{}}, "d")
+		ctl, stop := c.fresh(Config{Storage: &folder{}}, "d")
 		ask(t, ctl, follow(dir))
 		stop()
-		c.coordinatorOf(Config{Node: "c1", Store: c.memory.Open(), Logger: c.log, Surroundings: &folder{}})
+		c.coordinatorOf(Config{Node: "c1", Store: c.memory.Open(), Logger: c.log, Storage: &folder{}})
 		if told := ask(t, c.control("c1"), &proto.FollowRequest{}); told.GetAside() != files {
 			t.Errorf("%d files are aside, want %d", told.GetAside(), files)
 		}

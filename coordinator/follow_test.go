@@ -18,6 +18,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator/follower"
+	"github.com/fathom-train/fathom/coordinator/follower/chain"
+	"github.com/fathom-train/fathom/coordinator/follower/followertest"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
@@ -27,23 +29,24 @@ import (
 
 // folder is where files arrive and models are handed out, in memory.
 type folder struct {
+	followertest.Storage
 	mu     sync.Mutex
-	files  []FollowedFile
+	files  []chain.File
 	models map[string]string // name to checkpoint
 	newest string
 	place  string // the location that stands for the newest model
 	fails  int    // so many calls are answered with an error
 }
 
-var _ Surroundings = (*folder)(nil)
+var _ follower.Storage = (*folder)(nil)
 
 func (f *folder) arrive(names ...string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, n := range names {
-		f.files = append(f.files, FollowedFile{Name: n, Size: 1, Whole: true})
+		f.files = append(f.files, chain.File{Name: n, Size: 1, Whole: true})
 	}
-	slices.SortFunc(f.files, func(a, b FollowedFile) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(f.files, func(a, b chain.File) int { return strings.Compare(a.Name, b.Name) })
 }
 
 // answer locks the folder, if it answers.
@@ -56,7 +59,7 @@ func (f *folder) answer() error {
 	return nil
 }
 
-func (f *folder) Arrivals(context.Context, job.Data) ([]FollowedFile, error) {
+func (f *folder) Arrivals(context.Context, job.Data) ([]chain.File, error) {
 	if err := f.answer(); err != nil {
 		return nil, err
 	}
@@ -158,7 +161,7 @@ func trainedOn(files uint64) func(*proto.Follower) bool {
 func TestEveryNewFileIsTrainedOnOnce(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		dir, f := t.TempDir(), &folder{models: map[string]string{}}
-		c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Surroundings: f})
+		c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Storage: f})
 		c.servers("c0")
 		c.worker("worker-0", simWorker{digest: "d"}, "c0")
 		ctl := c.control("c0")
@@ -249,7 +252,7 @@ func killsAroundFiles(t *testing.T, c *cluster, seed uint64) {
 		mu.Lock()
 		faults[node] = fault
 		mu.Unlock()
-		_, stops[node] = c.coordinatorOf(Config{Node: node, Store: countingStore{c.memory.Open(), node, fault}, Logger: c.log, Surroundings: f})
+		_, stops[node] = c.coordinatorOf(Config{Node: node, Store: countingStore{c.memory.Open(), node, fault}, Logger: c.log, Storage: f})
 	}
 	begin("c0")
 	begin("c1")
@@ -292,12 +295,12 @@ func TestAChainOfYearsBeginsAnew(t *testing.T) {
 			seen.arrive(fmt.Sprintf("%03d.csv", i))
 		}
 		storeLinks(t, s, links...)
-		_, stop := c.coordinatorOf(Config{Node: "c0", Store: s, Logger: c.log, Surroundings: seen})
+		_, stop := c.coordinatorOf(Config{Node: "c0", Store: s, Logger: c.log, Storage: seen})
 		if _, err := c.control("c0").Follow(t.Context(), &proto.FollowRequest{LeaveOut: []string{"000.csv"}}); err != nil {
 			t.Fatal(err)
 		}
 		stop()
-		c.coordinatorOf(Config{Node: "c1", Store: c.memory.Open(), Logger: c.log, Surroundings: seen})
+		c.coordinatorOf(Config{Node: "c1", Store: c.memory.Open(), Logger: c.log, Storage: seen})
 		told := awaitFollower(t, c.control("c1"), func(f *proto.Follower) bool { return len(f.GetLinks()) > 1 })
 		if l := told.GetLinks()[1]; told.GetAside() != 1 || l.GetState() != "training" || int(l.GetCount()) != 2*store.OpsMax-1 {
 			t.Errorf("told: %v", told)
@@ -312,7 +315,7 @@ func TestACoordinatorBeginsToFollowOnce(t *testing.T) {
 		begin := func(node string) (*control.Control, func()) {
 			r := follow(t.TempDir()).Begin
 			r.SkipPresent = true
-			_, stop := c.coordinatorOf(Config{Node: node, Store: c.memory.Open(), Logger: c.log, Surroundings: f, Follow: r})
+			_, stop := c.coordinatorOf(Config{Node: node, Store: c.memory.Open(), Logger: c.log, Storage: f, Follow: r})
 			return c.control(node), stop
 		}
 		ctl, stop := begin("c0")
@@ -360,7 +363,7 @@ func TestRetryOfManyFiles(t *testing.T) {
 			links = append(links, fmt.Sprintf(`{"number":%d,"state":"aside","job":"clicks","files":[{"name":"%03d.csv","size":1}]}`, i+1, i))
 		}
 		storeLinks(t, s, links...)
-		c.coordinatorOf(Config{Node: "c0", Store: s, Logger: c.log, Surroundings: &folder{}})
+		c.coordinatorOf(Config{Node: "c0", Store: s, Logger: c.log, Storage: &folder{}})
 		told, err := c.control("c0").Follow(t.Context(), &proto.FollowRequest{Retry: []string{"*"}})
 		if err != nil || told.GetAside() > 0 {
 			t.Errorf("%d files are still aside, %v", told.GetAside(), err)
@@ -373,7 +376,7 @@ func TestAFollowerOfANewerVersionIsLeftAlone(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		s := c.memory.Open()
 		storeLinks(t, s, `{"number":1,"state":"dreaming"}`)
-		c.coordinatorOf(Config{Node: "c0", Store: s, Logger: c.log, Surroundings: &folder{}})
+		c.coordinatorOf(Config{Node: "c0", Store: s, Logger: c.log, Storage: &folder{}})
 		ctl := c.control("c0")
 		told, err := ctl.Following(t.Context())
 		if err != nil || !strings.Contains(told.GetTrouble(), `unknown state "dreaming"`) {

@@ -13,7 +13,7 @@ import (
 func TestCheckpointsOfAJobWithoutAModelGo(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		dir, f := t.TempDir(), &folder{models: map[string]string{}}
-		c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Surroundings: f})
+		c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Storage: f})
 		c.servers("c0")
 		c.worker("worker-0", simWorker{digest: "d", stepMs: 2000}, "c0")
 		ctl := c.control("c0")
@@ -48,7 +48,7 @@ func TestFewerModelsAreKeptAtOnce(t *testing.T) {
 	for newest, correct := range map[string][]*proto.FollowRequest{"000003": nil, "000001": {{BackTo: 1}, {LeaveOut: []string{"01.csv"}}}} {
 		inBubble(t, func(t *testing.T, c *cluster) {
 			dir, f := t.TempDir(), &folder{models: map[string]string{}}
-			c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Surroundings: f})
+			c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Storage: f})
 			c.servers("c0")
 			c.worker("worker-0", simWorker{digest: "d"}, "c0")
 			ctl := c.control("c0")

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -34,7 +35,7 @@ func (r *registry) Remove(ctx context.Context, models, name string) error {
 	labelled := r.labelled
 	r.mu.Unlock()
 	if name == labelled {
-		return ErrModelInUse
+		return follower.ErrModelInUse
 	}
 	return r.folder.Remove(ctx, models, name)
 }
@@ -42,7 +43,7 @@ func (r *registry) Remove(ctx context.Context, models, name string) error {
 // withRegistry starts a follower that keeps so many models. day trains one more file, and returns the models kept then.
 func withRegistry(t *testing.T, c *cluster, keep uint32) (r *registry, day func(file, model string) []string) {
 	r = &registry{folder: &folder{models: map[string]string{}}}
-	c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Surroundings: r})
+	c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Storage: r})
 	c.servers("c0")
 	c.worker("worker-0", simWorker{digest: "d"}, "c0")
 	ctl, begin := c.control("c0"), follow(t.TempDir())

@@ -34,8 +34,8 @@ func (l *leader) readModel(ctx context.Context, location string) (at string, of 
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	if l.publisher != nil {
-		if at, err = l.publisher.Newest(ctx, location); err != nil {
+	if l.storage != nil {
+		if at, err = l.storage.Newest(ctx, location); err != nil {
 			return "", nil, err
 		}
 	}

@@ -87,7 +87,7 @@ func published(s *proto.JobStatus) bool { return s.GetPublication().GetModel() !
 func TestAnInitialJobIsPublishedOnce(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		f := &folder{models: map[string]string{}, fails: 2}
-		cfg := Config{Submit: spec(t, "first", nil), Publish: t.TempDir(), Publisher: f}
+		cfg := Config{Submit: spec(t, "first", nil), Publish: t.TempDir(), Storage: f}
 		ctl, stop := c.fresh(cfg, "d")
 		awaitInitial(t, ctl, func(s *proto.JobStatus) bool {
 			return strings.Contains(s.GetPublication().GetError(), "does not answer")
@@ -111,7 +111,7 @@ func TestAnInitialJobIsPublishedOnce(t *testing.T) {
 func TestAPublicationThatFailsCountsAsAWaitForStorage(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		f := &folder{models: map[string]string{}, fails: 1000}
-		s, _ := c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Submit: spec(t, "first", nil), Publish: t.TempDir(), Publisher: f})
+		s, _ := c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Submit: spec(t, "first", nil), Publish: t.TempDir(), Storage: f})
 		c.servers("c0")
 		c.worker("worker-0", simWorker{digest: "d"}, "c0")
 		awaitInitial(t, c.control("c0"), func(s *proto.JobStatus) bool { return s.GetPublication().GetError() != "" })
@@ -131,7 +131,7 @@ func TestAJobIsPublishedAfterItsEnd(t *testing.T) {
 		c.worker("worker-0", simWorker{digest: "d"}, "c0")
 		want := awaitInitial(t, c.control("c0"), inPhase(proto.Phase_PHASE_DONE))
 		stop()
-		cfg.Node, cfg.Store, cfg.Publish, cfg.Publisher = "c1", c.memory.Open(), t.TempDir(), &folder{models: map[string]string{}}
+		cfg.Node, cfg.Store, cfg.Publish, cfg.Storage = "c1", c.memory.Open(), t.TempDir(), &folder{models: map[string]string{}}
 		c.coordinatorOf(cfg)
 		awaitInitial(t, c.control("c1"), published)
 		if all := manifests(t, cfg.Publish); len(all) != 1 || all[0].Step != want.GetStep() {
@@ -144,7 +144,7 @@ func TestAJobIsPublishedAfterItsEnd(t *testing.T) {
 func TestAPlaceThatCannotTakeTheModelIsRefusedBeforeTheTraining(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		dir, f := twoModels(t, c)
-		ctl, _ := c.fresh(Config{Submit: spec(t, "first", nil), Publish: dir, Publisher: f}, "d")
+		ctl, _ := c.fresh(Config{Submit: spec(t, "first", nil), Publish: dir, Storage: f}, "d")
 		eventually(t, "the status has the refusal", func() bool {
 			_, err := ctl.Status(t.Context(), "first")
 			return status.Code(err) == codes.InvalidArgument && strings.Contains(err.Error(), "which follows files")

@@ -63,10 +63,10 @@ type leader struct {
 	unfinished *entry
 	// metricsAddress is that of this process.
 	metricsAddress string
-	publisher      Publisher     // nil: no places of models are known
-	wake           chan struct{} // capacity 1: something was reported
-	done           chan struct{} // closed when the leadership ended
-	failed         chan error    // capacity 1: a write failed
+	storage        follower.Storage // Config.Storage, which may be nil
+	wake           chan struct{}    // capacity 1: something was reported
+	done           chan struct{}    // closed when the leadership ended
+	failed         chan error       // capacity 1: a write failed
 
 	// These have locks of their own.
 	follower    *follower.Manager
@@ -122,7 +122,7 @@ func newLeader(ctx context.Context, s *Service, rights store.Leadership) (*leade
 	}
 	l.relays = s.relays
 	l.replaceAfter, l.oneVersion, l.metricsAddress, l.draining = s.replaceAfter, s.oneVersion, s.metricsAddress, make(map[string]bool)
-	l.publisher = s.publisher
+	l.storage = s.storage
 	l.checkpointDir = s.checkpointDir
 	l.localDir = s.localDir
 	l.initial = s.initial
@@ -178,7 +178,7 @@ func (l *leader) lead(ctx context.Context) error {
 		cancel()
 		l.side.Wait()
 	}()
-	if l.follower.Surroundings != nil {
+	if l.storage != nil {
 		l.side.Go(func() { l.follower.Run(ctx) })
 	}
 	if l.publication.Models != "" {

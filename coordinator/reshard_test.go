@@ -101,7 +101,7 @@ func TestCheckpointsOfEarlierShardsAreDeleted(t *testing.T) {
 func TestFollowedFilesKeepTheNewShards(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		dir, f := t.TempDir(), &folder{models: map[string]string{}}
-		_, stop := c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Surroundings: f})
+		_, stop := c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Storage: f})
 		c.servers("c0", "c1")
 		c.worker("worker-0", simWorker{digest: "d"}, "c0", "c1")
 		ctl := c.control("c0", "c1")
@@ -120,7 +120,7 @@ func TestFollowedFilesKeepTheNewShards(t *testing.T) {
 				t.Fatalf("the job of %s: %v, %v", name, s, err)
 			}
 			if i == 0 {
-				c.coordinatorOf(Config{Node: "c1", Store: c.memory.Open(), Logger: c.log, Surroundings: f})
+				c.coordinatorOf(Config{Node: "c1", Store: c.memory.Open(), Logger: c.log, Storage: f})
 				stop()
 			}
 		}

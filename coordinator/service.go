@@ -89,10 +89,9 @@ type Service struct {
 	keepJobs      int    // likewise
 	// metricsAddress: see Config.
 	metricsAddress string
-	surroundings   Surroundings // see Config
+	storage        follower.Storage // see Config
 	chainedRows    uint64
 	relays         func(*job.Job, []int) bool // see Config
-	publisher      Publisher                  // see Config
 	// publishedJob is the name of the initial job if its model goes to the store at models.
 	publishedJob, models string
 	written              string // see follower.Written
@@ -119,7 +118,7 @@ func New(cfg Config) (*Service, error) {
 		return nil, fmt.Errorf("configure coordinator: %w", err)
 	}
 	cfg = cfg.withDefaults()
-	s := &Service{keys: keys{cfg.Cluster}, identity: cfg.Identity, log: cfg.Logger, initial: cfg.Submit, follows: cfg.Follow, store: cfg.Store, listener: cfg.Listener, replaceAfter: cfg.ReplaceAfter, oneVersion: cfg.OneVersion, metricsAddress: cfg.MetricsAddress, surroundings: cfg.Surroundings, publisher: cfg.Publisher, chainedRows: cfg.ChainedRows}
+	s := &Service{keys: keys{cfg.Cluster}, identity: cfg.Identity, log: cfg.Logger, initial: cfg.Submit, follows: cfg.Follow, store: cfg.Store, listener: cfg.Listener, replaceAfter: cfg.ReplaceAfter, oneVersion: cfg.OneVersion, metricsAddress: cfg.MetricsAddress, storage: cfg.Storage, chainedRows: cfg.ChainedRows}
 	s.relays = cfg.Relays
 	s.checkpointDir = cfg.CheckpointDir
 	s.localDir = cfg.LocalDir

@@ -55,7 +55,7 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 	}
 	listing, cancel := context.WithTimeout(ctx, arrivalsTimeout)
 	defer cancel()
-	found, err := m.Surroundings.Arrivals(listing, f.job.Spec.Data)
+	found, err := m.Storage.Arrivals(listing, f.job.Spec.Data)
 	if err != nil {
 		return fmt.Errorf("look for new files: %w", err)
 	}

@@ -23,7 +23,7 @@ import (
 
 // beginFollowing lets the cluster follow the files of a job, or continue with another job file.
 func (m *Manager) beginFollowing(ctx context.Context, r *proto.FollowJob) error {
-	if m.Surroundings == nil {
+	if m.Storage == nil {
 		return status.Error(codes.FailedPrecondition, "this coordinator cannot follow files")
 	}
 	f, err := newFollower(r)
@@ -125,7 +125,7 @@ func (m *Manager) checkMove(ctx context.Context, models string) error {
 	if err != nil || list != nil && list.Cluster == m.Identity {
 		return err
 	}
-	last, err := m.Surroundings.Last(ctx, models)
+	last, err := m.Storage.Last(ctx, models)
 	if err == nil && (list != nil || last > 0) {
 		return fmt.Errorf("%s has models that this cluster has not published: name an empty place, or run fathom follow stop first to continue from those", models)
 	}

@@ -17,7 +17,7 @@ import (
 
 // rejectUnfit holds back the files of a job whose model fits no serving budget. As the head of the chain, that model could
 // never be published, and would block all later files.
-func rejectUnfit(link *chain.Link, s *proto.JobStatus) (*Rejection, error) {
+func rejectUnfit(link *chain.Link, s *proto.JobStatus) (*chain.Rejection, error) {
 	if len(s.GetFrontier()) == 0 {
 		return nil, nil
 	}
@@ -25,7 +25,7 @@ func rejectUnfit(link *chain.Link, s *proto.JobStatus) (*Rejection, error) {
 	if err := json.Unmarshal(s.GetFrontier(), &found); err != nil || found.Chosen > 0 {
 		return nil, err
 	}
-	r := &Rejection{Files: map[string]string{}}
+	r := &chain.Rejection{Files: map[string]string{}}
 	for _, file := range link.Files {
 		r.Files[file.Name] = "no model fits the budget: raise spec.budget before you retry"
 	}

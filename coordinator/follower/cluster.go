@@ -111,7 +111,7 @@ func (w *Write) and(more *Write) *Write {
 func encode(v any) []byte {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic(fmt.Sprintf("continuous: BUG: %v", err))
+		panic(fmt.Sprintf("follower: BUG: %v", err))
 	}
 	return b
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
-	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto/job"
 )
@@ -19,23 +18,6 @@ import (
 // warm-starts from the previous model (spec.from). Package chain decides which files a job gets. That
 // decision is stored in the same write as the job, so a file is in exactly one job whichever process
 // dies. Only the leader acts, in a goroutine of its own, because object stores may be slow to answer.
-
-// FollowedFile is a file that a coordinator follows.
-type FollowedFile = chain.File
-
-// Surroundings give a follower access to data files and the model store. They are an interface so that
-// the coordinator links neither the data readers nor the artifact writer.
-type Surroundings interface {
-	// Arrivals returns the files that the training split names now.
-	Arrivals(ctx context.Context, d job.Data) ([]FollowedFile, error)
-	// Last is the largest number that a model at a location has for its name; 0: there is none.
-	Last(ctx context.Context, models string) (uint64, error)
-	// Publish exports a checkpoint as the model of a name, unless it is there already, and lets the
-	// pointer to the newest name it.
-	Publish(ctx context.Context, models, name, checkpoint string) error
-	// Remove deletes a model; one that is not there is no error.
-	Remove(ctx context.Context, models, name string) error
-}
 
 // ModelsMax is how many models a follower keeps at most.
 const ModelsMax = 50
@@ -157,7 +139,6 @@ func (f *follower) decode(value []byte) error {
 		return err
 	}
 	f.arrivals.settling.Time = settlingTime
-	f.integrity.Elsewhere = remote.VerifyElsewhere
 	f.oldModels.inUse = map[uint64]uint64{}
 	f.intake.lastFailure = time.Now()
 	return f.readJob()

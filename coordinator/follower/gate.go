@@ -10,21 +10,11 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// Rejection is why the publishing gate has stopped a follower's job.
-type Rejection = chain.Rejection
-
-// Gate is implemented by Surroundings that check a job before its model is published.
-type Gate interface {
-	// Judge checks the files and the model of a job that is done. It returns nil if they pass.
-	// The status names the model store as its publication.
-	Judge(ctx context.Context, s *proto.JobStatus, checkpoint string) (*Rejection, error)
-}
-
 // judgement is the gate's answer about one job. It is stored with the link that follows from it; a leader that dies
 // before then is followed by one that asks again. Only Run uses it.
 type judgement struct {
 	job       uint64
-	rejection *Rejection
+	rejection *chain.Rejection
 	// damage is why the job's checkpoint or the one before is lost, so that no verdict counts.
 	damage error
 	// age is that of the job's calendar.
@@ -44,7 +34,7 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 		}
 		e := jobs.Numbered(link.JobNumber)
 		if e == nil || e.GetPhase() != proto.Phase_PHASE_DONE || e.Checkpoint == "" {
-			return nil, observe(m.reporter, jobs, e)
+			return nil, observe(m.Storage, jobs, e)
 		}
 		j = Judged{Link: *link, Checkpoint: e.Checkpoint}
 		accepted = f.chain.Accepted() && f.chain.Head().Fresh != nil && !link.Dropped
@@ -72,11 +62,11 @@ func (m *Manager) askGate(ctx context.Context, f *follower, j *Judged, verdict *
 	if verdict.rejection, err = rejectUnfit(&j.Link, j.Status); err != nil {
 		return err
 	}
-	var r *Rejection
-	gated := m.gate != nil && f.job.Gated() && verdict.rejection == nil
+	var r *chain.Rejection
+	gated := f.job.Gated() && verdict.rejection == nil
 	if gated { // released files, too: they are the next reference
 		j.Status.Publication = &proto.Publication{Models: f.record.Models}
-		r, err = m.gate.Judge(ctx, j.Status, j.Checkpoint)
+		r, err = m.Storage.Judge(ctx, j.Status, j.Checkpoint)
 	}
 	if err != nil || r != nil {
 		verdict.damage = m.lostOrigin(ctx, f, j.Status)
@@ -88,15 +78,15 @@ func (m *Manager) askGate(ctx context.Context, f *follower, j *Judged, verdict *
 	}
 	excused := !gated || j.Link.Overruled() || accepted && r != nil && len(r.Files)+len(r.Matured) == 0
 	if j.Present = f.arrivals.all; !excused || j.Present == nil {
-		if j.Present, err = m.Surroundings.Arrivals(ctx, f.job.Spec.Data); err != nil {
+		if j.Present, err = m.Storage.Arrivals(ctx, f.job.Spec.Data); err != nil {
 			return err
 		}
 	}
 	if !excused {
 		verdict.rejection = rejectChanged(j, r)
 	}
-	if j.Link.Table && m.tables != nil {
-		if verdict.found, err = m.tables.Periods(ctx, j.Checkpoint); err != nil {
+	if j.Link.Table {
+		if verdict.found, err = m.Storage.Periods(ctx, j.Checkpoint); err != nil {
 			return err
 		}
 	}
@@ -112,7 +102,7 @@ func (m *Manager) askGate(ctx context.Context, f *follower, j *Judged, verdict *
 
 // rejectChanged replaces a verdict that is about other bytes than the model was trained on. A file that has changed
 // is then taken again like any other that changes while it is aside.
-func rejectChanged(j *Judged, r *Rejection) *Rejection {
+func rejectChanged(j *Judged, r *chain.Rejection) *chain.Rejection {
 	present := map[string]chain.File{}
 	for _, is := range j.Present {
 		present[is.Name] = is
@@ -124,7 +114,7 @@ func rejectChanged(j *Judged, r *Rejection) *Rejection {
 		}
 	}
 	if len(reasons) > 0 {
-		return &Rejection{Files: reasons}
+		return &chain.Rejection{Files: reasons}
 	}
 	for i := 0; r != nil && i < len(r.Matured); i++ { // they are checked again once they differ from what they are now
 		held := &r.Matured[i]

@@ -17,11 +17,6 @@ import (
 // stored, because the checkpoint that has them may be deleted after that. The outcomes follow from the list of files, whenever
 // the history is read or written. So writing it twice, or not at all until later, does no harm.
 
-// Historian is implemented by Surroundings that keep that history.
-type Historian interface {
-	History(ctx context.Context, order HistoryOrder) (History, error)
-}
-
 // HistoryOrder asks for the history of a model store, as it follows from a chain.
 type HistoryOrder struct {
 	Models string
@@ -40,10 +35,10 @@ type Judged struct {
 	Status     *proto.JobStatus
 	Checkpoint string
 	// Present are the files that are there now.
-	Present []FollowedFile
+	Present []chain.File
 }
 
-// History is what a Historian returns.
+// History is what ModelStore.History returns.
 type History struct {
 	// Days is a JSON list of report.Day.
 	Days []byte
@@ -122,9 +117,6 @@ func (m *Manager) enterJob(ctx context.Context, f *follower, j *Judged) error {
 
 // storeHistory writes the history, with a job that may be nil, and logs a failure.
 func (m *Manager) storeHistory(ctx context.Context, f *follower, j *Judged) (h History, err error) {
-	if m.historian == nil {
-		return h, nil
-	}
 	bounded, cancel := context.WithTimeout(ctx, arrivalsTimeout)
 	defer cancel()
 	list, err := m.ownList(bounded, f)
@@ -133,7 +125,7 @@ func (m *Manager) storeHistory(ctx context.Context, f *follower, j *Judged) (h H
 		if j != nil {
 			order.Links = order.Links.Apply([]chain.Link{j.Link})
 		}
-		h, err = m.historian.History(bounded, order)
+		h, err = m.Storage.History(bounded, order)
 	}
 	if f.history.trouble.isNew(err) && ctx.Err() == nil {
 		m.Log.Warn("the history beside the models is not up to date", "error", err)
@@ -143,10 +135,7 @@ func (m *Manager) storeHistory(ctx context.Context, f *follower, j *Judged) (h H
 
 // retellHistory gives the answer to a correction the outcomes that follow from it. Run stores them a moment later.
 func (m *Manager) retellHistory(ctx context.Context, told *proto.Follower) {
-	if m.historian == nil {
-		return
-	}
-	now, err := readFollower(ctx, m.historian, told.GetModels(), daysTold)
+	now, err := readFollower(ctx, m.Storage, told.GetModels(), daysTold)
 	if err != nil {
 		m.Log.Warn("the history beside the models cannot be read", "error", err)
 	}
@@ -155,11 +144,11 @@ func (m *Manager) retellHistory(ctx context.Context, told *proto.Follower) {
 
 // Stored returns what a model store tells of its follower, with all its days, or nil if it has none. It needs no cluster, and so
 // knows neither the files that wait nor any trouble.
-func Stored(ctx context.Context, h Historian, models string) (*proto.Follower, error) {
+func Stored(ctx context.Context, h ModelStore, models string) (*proto.Follower, error) {
 	return readFollower(ctx, h, models, 0)
 }
 
-func readFollower(ctx context.Context, h Historian, models string, days int) (*proto.Follower, error) {
+func readFollower(ctx context.Context, h ModelStore, models string, days int) (*proto.Follower, error) {
 	list, err := readList(ctx, models)
 	if list == nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 
 // fakeHistorian notes its orders.
 type fakeHistorian struct {
+	Storage
 	orders []HistoryOrder
 	err    error
 }
@@ -33,7 +34,7 @@ func judgedFollower(t *testing.T) (*Manager, *fakeHistorian) {
 		t.Fatal(err)
 	}
 	h := new(fakeHistorian)
-	return &Manager{Log: slog.New(slog.DiscardHandler), historian: h, follower: f}, h
+	return &Manager{Log: slog.New(slog.DiscardHandler), Storage: h, follower: f}, h
 }
 
 func TestOnlyAnOutageOfTheHistoryHoldsAVerdictUp(t *testing.T) {

@@ -9,13 +9,6 @@ import (
 	"github.com/fathom-train/fathom/proto/text/unicode15"
 )
 
-// Ledger is implemented by Publishers whose stores remember jobs. A job that a new cluster trains again is then known, whatever
-// the clocks say.
-type Ledger interface {
-	// Begin notes when the job with an identity has first begun.
-	Begin(ctx context.Context, models, identity string) error
-}
-
 // Written stands for a job's name and settings as its file has them, before a model store in spec.from is resolved.
 func Written(j *job.Job) string {
 	from := ""
@@ -43,12 +36,12 @@ func IdentityOf(ctx context.Context) string {
 
 // begin tells the store of a job that trains. One that continues from a checkpoint has begun earlier.
 func (p *Publication) begin(ctx context.Context, e *Job) error {
-	if p.ledger == nil || !e.underWay() || e.Data == "" || e.Number == p.begun || e.GetRestoredFrom() != "" {
+	if !e.underWay() || e.Data == "" || e.Number == p.begun || e.GetRestoredFrom() != "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	if err := p.ledger.Begin(ctx, p.Models, p.identity(e)); err != nil {
+	if err := p.Storage.Begin(ctx, p.Models, p.identity(e)); err != nil {
 		return err
 	}
 	p.begun = e.Number

@@ -154,7 +154,7 @@ func (m *Manager) ownList(ctx context.Context, f *follower) (*fileList, error) {
 
 type ownerKey struct{}
 
-// StillOwner is for Surroundings, with the context of Publish. It fails if another cluster has taken the models over.
+// StillOwner is for Storage, with the context of Publish. It fails if another cluster has taken the models over.
 func StillOwner(ctx context.Context) error {
 	if check, ok := ctx.Value(ownerKey{}).(func() error); ok {
 		return check()
@@ -179,7 +179,7 @@ func (m *Manager) adopt(ctx context.Context, f *follower, newOnly bool) error {
 	if err != nil {
 		return err
 	}
-	last, err := m.Surroundings.Last(ctx, models)
+	last, err := m.Storage.Last(ctx, models)
 	if err != nil {
 		return err
 	}
@@ -219,7 +219,7 @@ func (m *Manager) adopt(ctx context.Context, f *follower, newOnly bool) error {
 	if !newOnly {
 		return nil
 	}
-	present, err := m.Surroundings.Arrivals(ctx, f.job.Spec.Data)
+	present, err := m.Storage.Arrivals(ctx, f.job.Spec.Data)
 	for part := range slices.Chunk(present, chain.FilesMax) {
 		last++
 		f.chain = append(f.chain, chain.Link{Number: last, State: chain.Aside, Files: part, Why: "it was there before files were followed"})

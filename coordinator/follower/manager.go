@@ -14,10 +14,10 @@ import (
 
 // Config is what a Manager works with.
 type Config struct {
-	Cluster      Cluster
-	Surroundings Surroundings
-	Dispatcher   *remote.Dispatcher
-	Log          *slog.Logger
+	Cluster    Cluster
+	Storage    Storage
+	Dispatcher *remote.Dispatcher
+	Log        *slog.Logger
 	// Prefix is that of the cluster's keys, and Identity that of the store which has them.
 	Prefix, Identity string
 	// ChainedRows is the number of rows from which checkpoints are incremental.
@@ -29,7 +29,6 @@ type Config struct {
 // Manager runs the cluster's follower, if it has one.
 type Manager struct {
 	Config
-	optional
 	keys keys
 	// name is that of the followed job. It needs no lock, so that Jobs may ask for it.
 	name atomic.Value
@@ -49,7 +48,7 @@ type Manager struct {
 
 // Load reads what a cluster follows.
 func Load(ctx context.Context, cfg Config, s store.Store) (*Manager, error) {
-	m := &Manager{Config: cfg, optional: optionalOf(cfg.Surroundings), keys: keys{cfg.Prefix}, parts: map[string]bool{}}
+	m := &Manager{Config: cfg, keys: keys{cfg.Prefix}, parts: map[string]bool{}}
 	f, err := m.loadFollower(ctx, s)
 	m.setFollower(f)
 	return m, err
@@ -59,6 +58,7 @@ func (m *Manager) setFollower(f *follower) {
 	name := ""
 	if m.follower = f; f != nil && f.aside == nil {
 		name = f.job.Metadata.Name
+		f.integrity.Elsewhere = m.Dispatcher.Verify
 	}
 	m.name.Store(name)
 }

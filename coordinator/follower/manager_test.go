@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
@@ -28,7 +29,7 @@ type world struct {
 	store  store.Store
 	rights store.Leadership
 	dir    string
-	files  []FollowedFile
+	files  []chain.File
 	jobs   []*Job
 	specs  []*job.Job
 	// failure is the input error that jobs end with. forgotten says that the servers have lost the last model.
@@ -64,7 +65,7 @@ spec: {data: {root: /data, format: csv, train: ["*.csv"], fields: [{name: a}]}, 
 }
 
 func (w *world) restart(sets ...string) (err error) {
-	w.Manager, err = Load(w.t.Context(), Config{Cluster: w, Surroundings: w, Log: slog.New(slog.DiscardHandler), Prefix: "c", AwaitsFile: true}, w.store)
+	w.Manager, err = Load(w.t.Context(), Config{Cluster: w, Storage: worldStorage{world: w}, Log: slog.New(slog.DiscardHandler), Prefix: "c", AwaitsFile: true}, w.store)
 	w.must(err)
 	_, err = w.ApplyFile(w.t.Context(), w.store, w.file(sets...))
 	return err
@@ -79,21 +80,29 @@ func (w *world) pass(d time.Duration) *proto.Follower {
 }
 
 func (w *world) arrive(name string) *proto.Follower {
-	w.files = append(w.files, FollowedFile{Name: name, Size: 1, Whole: true})
+	w.files = append(w.files, chain.File{Name: name, Size: 1, Whole: true})
 	return w.pass(5 * time.Second)
 }
 
-func (w *world) Arrivals(context.Context, job.Data) ([]FollowedFile, error) {
-	return slices.Clone(w.files), nil
+// worldStorage has the files of a world, and a model store that keeps nothing.
+type worldStorage struct {
+	plainStorage
+	world *world
 }
-func (w *world) Last(context.Context, string) (uint64, error)          { return 0, nil }
-func (w *world) Publish(context.Context, string, string, string) error { return nil }
-func (w *world) Remove(context.Context, string, string) error          { return nil }
-func (w *world) Numbered(n uint64) *Job                                { return w.jobs[n-1] }
-func (w *world) Status(n uint64) (*proto.JobStatus, error)             { return w.jobs[n-1].JobStatus, nil }
-func (w *world) Forget(map[string]bool) *Write                         { return nil }
-func (w *world) Needs(string) bool                                     { return false }
-func (w *world) ChainedTo() string                                     { return "" }
+
+func (s worldStorage) Arrivals(context.Context, job.Data) ([]chain.File, error) {
+	return slices.Clone(s.world.files), nil
+}
+func (worldStorage) Last(context.Context, string) (uint64, error)          { return 0, nil }
+func (worldStorage) Publish(context.Context, string, string, string) error { return nil }
+func (worldStorage) Remove(context.Context, string, string) error          { return nil }
+
+func (w *world) Numbered(n uint64) *Job                    { return w.jobs[n-1] }
+func (w *world) Status(n uint64) (*proto.JobStatus, error) { return w.jobs[n-1].JobStatus, nil }
+func (w *world) Named(string) *Job                         { return nil } // so no model gets a report
+func (w *world) Forget(map[string]bool) *Write             { return nil }
+func (w *world) Needs(string) bool                         { return false }
+func (w *world) ChainedTo() string                         { return "" }
 
 func (w *world) ReadModel(context.Context, string) (*checkpoint.Source, error) {
 	return &checkpoint.Source{}, w.unread

@@ -76,7 +76,7 @@ func needed(jobs Jobs, name, location string) bool {
 func (m *Manager) removeModel(ctx context.Context, f *follower, link chain.Link, runs []string) error {
 	folder, step := checkpoint.Split(link.Checkpoint, 2)
 	run, _, _ := strings.Cut(step, "/")
-	if err := m.Surroundings.Remove(ctx, f.record.Models, link.Name()); err != nil {
+	if err := m.Storage.Remove(ctx, f.record.Models, link.Name()); err != nil {
 		return err
 	}
 	if err := f.removeRuns(ctx, folder, link.Job, append(runs, run)); err != nil {

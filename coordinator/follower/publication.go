@@ -14,7 +14,6 @@ import (
 	"sync/atomic"
 
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
-	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
@@ -22,27 +21,14 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// Publisher knows places of models: folders with numbered models and a pointer to the newest. Like
-// Surroundings, it keeps the writer of artifacts out of this package.
-type Publisher interface {
-	// Newest is the location of the newest model at a place, or better of its checkpoint; "" when the
-	// location is no such place.
-	Newest(ctx context.Context, location string) (string, error)
-	// PublishJob adds the model of a job that is done to a place, with its result and report, makes it the
-	// newest, and returns its location. It reads the model from the checkpoint. Called again
-	// after an interruption, it completes the same model. The error is a coordinator.HeldBack if the model must not be published.
-	PublishJob(ctx context.Context, models string, s *proto.JobStatus, checkpoint string) (string, error)
-}
-
 // checkpointsFolder is where a place of models has the checkpoints of jobs that name no other folder.
 const checkpointsFolder = "checkpoints"
 
 // Publication publishes the model of a single job.
 type Publication struct {
-	Cluster    Cluster
-	Publisher  Publisher
-	Dispatcher *remote.Dispatcher
-	Log        *slog.Logger
+	Cluster Cluster
+	Storage Storage
+	Log     *slog.Logger
 	// Job is the job's name, and Models the model store. Without one nothing is published.
 	Job, Models string
 	// Number is that of a job that was submitted with a store. With 0, it is the newest job of the name: the one that the coordinator was started with.
@@ -54,16 +40,14 @@ type Publication struct {
 	// Outage says that the last attempt has found the store away.
 	Outage atomic.Bool
 
-	// optional is what the Publisher implements besides. Run sets it.
-	optional
-	// begun is the number of the job that the Ledger was last told of. Only Run uses it.
+	// begun is the number of the job that ModelStore.Begin was last told of. Only Run uses it.
 	begun uint64
 	// over says that nothing is left to do for the job with the Number, for as long as it does not run again.
 	over bool
 
 	mu      sync.Mutex
 	trouble trouble
-	// heldBack is why the gate has stopped the model of the job with the number held. The Publisher keeps its verdict,
+	// heldBack is why the gate has stopped the model of the job with the number held. The Storage keeps its verdict,
 	// and is asked again by the next leader, which may have been started to overrule it.
 	heldBack []string
 	held     uint64
@@ -150,7 +134,6 @@ func checkPointer(ctx context.Context, b checkpoint.Bucket, models string) error
 
 // Run publishes the model of the job once it is done.
 func (p *Publication) Run(ctx context.Context) {
-	p.optional = optionalOf(p.Publisher)
 	for !p.over {
 		err := p.publishIfDone(ctx)
 		if errors.Is(err, ErrDeposed) || ctx.Err() != nil {
@@ -179,7 +162,7 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 	if err := CheckModels(ctx, models); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(p.Dispatcher.Offer(ctx), publishTimeout)
+	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
 	defer cancel()
 	from := e.Checkpoint
 	if from == "" { // it was trained before anybody asked for it to be published
@@ -193,10 +176,8 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 		}
 	}
 	ctx = context.WithValue(ctx, clusterKey{}, p.Cluster)
-	model, err := p.Publisher.PublishJob(context.WithValue(ctx, identityKey{}, p.identity(e)), models, s, from)
-	var held interface{ Reasons() []string }
-	if errors.As(err, &held) {
-		reasons := held.Reasons()
+	model, err := p.Storage.PublishJob(context.WithValue(ctx, identityKey{}, p.identity(e)), models, s, from)
+	if reasons, held := errors.AsType[HeldBack](err); held {
 		p.Log.Error("the model is not published", "job", p.Job, "error", err)
 		if p.Number > 0 {
 			return p.Cluster.Commit(ctx, func(jobs Jobs) (*Write, error) {
@@ -212,12 +193,10 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 		return err
 	}
 	published := &proto.Publication{Models: models, Model: model}
-	if p.reporter != nil {
-		if found, err := p.reporter.Findings(ctx, model); err == nil && len(found) <= findingsMax {
-			published.Findings = found
-		} else {
-			p.Log.Warn("the job's status lacks the findings of its published report", "bytes", len(found), "error", err)
-		}
+	if found, err := p.Storage.Findings(ctx, model); err == nil && len(found) <= findingsMax {
+		published.Findings = found
+	} else {
+		p.Log.Warn("the job's status lacks the findings of its published report", "bytes", len(found), "error", err)
 	}
 	return p.Cluster.Commit(ctx, func(jobs Jobs) (*Write, error) {
 		if now := p.job(jobs); now == nil || now.Number != e.Number {
@@ -232,7 +211,7 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 
 type clusterKey struct{}
 
-// Needed is for a Publisher, with the context that it was given. It reports whether a waiting job continues from the model of
+// Needed is for a Storage, with the context that it was given. It reports whether a waiting job continues from the model of
 // a name, or from its checkpoint.
 func Needed(ctx context.Context, name, location string) (is bool, err error) {
 	if c, ok := ctx.Value(clusterKey{}).(Cluster); ok {
@@ -258,7 +237,7 @@ func (p *Publication) due(ctx context.Context) (e *Job, s *proto.JobStatus, err 
 			s, err = jobs.Status(e.Number)
 		} else {
 			p.over = p.Number > 0 && (!e.underWay() || e.GetPhase() == proto.Phase_PHASE_PENDING)
-			err = observe(p.reporter, jobs, e)
+			err = observe(p.Storage, jobs, e)
 		}
 		return nil, err
 	})

@@ -7,18 +7,12 @@ import (
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
 )
 
-// Repairs is implemented by Surroundings that can verify published models.
-type Repairs interface {
-	// Repair exports the damaged ones of some models again, and says which. kept has their checkpoints, by name.
-	Repair(ctx context.Context, models string, kept map[string]string) (repaired []string, err error)
-}
-
 // repairPause is between two checks of the published models.
 const repairPause = 30 * time.Second
 
 // repair keeps the published models loadable, also while no file arrives.
 func (m *Manager) repair(ctx context.Context, f *follower) error {
-	if m.repairer == nil || time.Since(f.repaired) < repairPause {
+	if time.Since(f.repaired) < repairPause {
 		return nil
 	}
 	kept := map[string]string{}
@@ -30,7 +24,7 @@ func (m *Manager) repair(ctx context.Context, f *follower) error {
 	if len(kept) == 0 {
 		return nil
 	}
-	repaired, err := m.repairer.Repair(ctx, f.record.Models, kept)
+	repaired, err := m.Storage.Repair(ctx, f.record.Models, kept)
 	for _, what := range repaired {
 		m.Log.Warn(what)
 	}

@@ -169,11 +169,9 @@ func (m *Manager) admitFresh(ctx context.Context, f *follower, head *chain.Link,
 	if err != nil {
 		return nil, err
 	}
-	var shift job.LabelShift
-	if m.tables != nil {
-		if shift, err = m.tables.LabelShift(ctx, head.Checkpoint); err != nil {
-			return nil, err
-		}
+	shift, err := m.Storage.LabelShift(ctx, head.Checkpoint)
+	if err != nil {
+		return nil, err
 	}
 	j, err := f.freshJob(head, files, shift)
 	if err != nil {
@@ -182,17 +180,10 @@ func (m *Manager) admitFresh(ctx context.Context, f *follower, head *chain.Link,
 	return m.admit(ctx, f, j, files.snapshot)
 }
 
-// Referee is implemented by Surroundings that can compare two models.
-type Referee interface {
-	// Compare scores the files of an update with the model that it continues, and with the one in a checkpoint. It reports
-	// whether the latter is better, and the scores in words.
-	Compare(ctx context.Context, models string, update *job.Job, checkpoint string) (wins bool, scores string, err error)
-}
-
 // contest lets an update continue from the head's retrained model, if that is the better one. It returns the outcome in words.
 func (m *Manager) contest(ctx context.Context, f *follower, all chain.Chain, update *job.Job, files named) (string, error) {
 	head := all.Head()
-	if m.referee == nil || head == nil || head.Fresh == nil || head.Fresh.Checkpoint == "" || f.retrainShare(head) == 0 || update.Spec.From.Model != head.Checkpoint {
+	if head == nil || head.Fresh == nil || head.Fresh.Checkpoint == "" || f.retrainShare(head) == 0 || update.Spec.From.Model != head.Checkpoint {
 		return "", nil
 	}
 	fresh := *head.Fresh
@@ -215,9 +206,9 @@ func (m *Manager) contest(ctx context.Context, f *follower, all chain.Chain, upd
 	if files.snapshot != nil {
 		scored.Spec.Data.Train = files.some
 	}
-	compare, continues := m.referee.Compare, "continues from the retrained model: "
-	if fresh.Corrects && m.tables != nil {
-		compare, continues = m.tables.CompareCorrected, "continues from the retrained model, which has the changes of the table: "
+	compare, continues := m.Storage.Compare, "continues from the retrained model: "
+	if fresh.Corrects {
+		compare, continues = m.Storage.CompareCorrected, "continues from the retrained model, which has the changes of the table: "
 	}
 	wins, scores, err := compare(ctx, f.record.Models, &scored, fresh.Checkpoint)
 	if !wins || err != nil {

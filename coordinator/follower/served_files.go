@@ -11,20 +11,13 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 )
 
-// Merger is implemented by Surroundings that can rewrite the files of servers.
-type Merger interface {
-	// Merge completes an interrupted merge, or else does those that are due and drops removed users from the other files. It
-	// reports whether it has changed anything.
-	Merge(ctx context.Context, order MergeOrder) (changed bool, err error)
-}
-
-// MergeOrder is the work of a Merger.
+// MergeOrder is the work of DataFiles.Merge.
 type MergeOrder struct {
 	Data job.Data
 	// Models is the model store, and Follower stands in the names of merged files.
 	Models, Follower string
 	Merges           []chain.Merge
-	Present          []FollowedFile
+	Present          []chain.File
 }
 
 // tag tells the files that this follower has merged from those of another one, whose models have other numbers.
@@ -58,19 +51,19 @@ func splitQuiet(files []chain.File, continues bool) (learned []chain.File, quiet
 	return learned, quiet
 }
 
-// mergeRounds bounds the calls of a Merger for one model: one after an interruption, one for the merges, and one for removals.
+// mergeRounds bounds the calls of DataFiles.Merge for one model: one after an interruption, one for the merges, and one for removals.
 const mergeRounds = 3
 
 // mergeServedFiles lets the files of servers be merged, once for each published model and while no job reads any.
 func (m *Manager) mergeServedFiles(ctx context.Context, f *follower) error {
 	all := m.chainOf(f)
 	head := f.publishedSince(all, f.merged)
-	if m.merger == nil || f.job.Spec.Data.Events == nil || head == nil || all.Active() != nil {
+	if f.job.Spec.Data.Events == nil || head == nil || all.Active() != nil {
 		return nil
 	}
 	f.merged = head.Number
 	for range mergeRounds {
-		changed, failed := m.merger.Merge(ctx, MergeOrder{f.job.Spec.Data, f.record.Models, f.tag(), all.Merges(f.arrivals.all, f.record.Keep), f.arrivals.all})
+		changed, failed := m.Storage.Merge(ctx, MergeOrder{f.job.Spec.Data, f.record.Models, f.tag(), all.Merges(f.arrivals.all, f.record.Keep), f.arrivals.all})
 		if f.mergeTrouble.isNew(failed) && ctx.Err() == nil {
 			m.Log.Warn("the servers' files cannot be merged, or cleared of removed users; training goes on", "error", failed)
 		}

@@ -8,30 +8,13 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// Tables is implemented by Surroundings that can look into files. A follower then takes its files for a table that may change in
-// any way, and otherwise for a list that only grows. An event log is always such a list.
-type Tables interface {
-	// Span returns the times of the records in a training file of a job.
-	Span(ctx context.Context, j *job.Job, f chain.File) (job.Span, error)
-	// Select returns a snapshot with some of the training files, and the patterns that a job needs to find them.
-	Select(ctx context.Context, d job.Data, names []string) (patterns []string, snapshot []byte, err error)
-	// Periods returns what the gate has found about the job whose model is in a checkpoint.
-	Periods(ctx context.Context, checkpoint string) ([]chain.Finding, error)
-	// LabelShift returns the last lasting change of the label up to that model, or the zero value.
-	LabelShift(ctx context.Context, checkpoint string) (job.LabelShift, error)
-	// Review has the gate check periods of earlier days with that model, and returns a finding for each.
-	Review(ctx context.Context, models string, j *job.Job, periods [][]chain.File, checkpoint string) ([]chain.Finding, error)
-	// CompareCorrected is Referee.Compare for a retrained model that has learned a correction. That wins unless it is clearly worse.
-	CompareCorrected(ctx context.Context, models string, update *job.Job, checkpoint string) (wins bool, scores string, err error)
-}
-
-// date gives the files of a table the times of their records. Each is read once at most.
+// date gives the files of a table the times of their records. Each is read once at most. An event log is no table, but a
+// list of files that only grows.
 func (m *Manager) date(ctx context.Context, f *follower, files []chain.File) (err error) {
-	if m.tables == nil || f.job.Spec.Data.Events != nil {
+	if f.job.Spec.Data.Events != nil {
 		return nil
 	}
 	dated := map[string]chain.File{}
@@ -39,7 +22,7 @@ func (m *Manager) date(ctx context.Context, f *follower, files []chain.File) (er
 		file := &files[i]
 		if was, known := f.arrivals.dated[file.Name]; known && chain.Same(was, *file) {
 			file.Span = was.Span
-		} else if file.Span, err = m.tables.Span(ctx, f.job, *file); err != nil {
+		} else if file.Span, err = m.Storage.Span(ctx, f.job, *file); err != nil {
 			return err
 		}
 		dated[file.Name] = *file
@@ -63,16 +46,13 @@ func (m *Manager) nameFiles(ctx context.Context, f *follower, files []chain.File
 	if chain.FitOneJob(files) || len(files) == 1 {
 		return n, nil
 	}
-	if m.tables == nil {
-		return n, fmt.Errorf("%d files are too many for one job: write larger files, or lower spec.updates.expire_days", len(files))
-	}
 	const sampled = 200
 	for i := 0; i < len(files); i += 1 + len(files)/sampled {
 		n.some = append(n.some, files[i].Name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
 	defer cancel()
-	n.patterns, n.snapshot, err = m.tables.Select(ctx, f.job.Spec.Data, n.patterns)
+	n.patterns, n.snapshot, err = m.Storage.Select(ctx, f.job.Spec.Data, n.patterns)
 	return n, err
 }
 
@@ -151,7 +131,7 @@ func (m *Manager) review(ctx context.Context, f *follower, all chain.Chain, diff
 	if len(periods) == 0 {
 		return each, nil
 	}
-	found, err := m.tables.Review(ctx, f.record.Models, f.job, periods, all.Head().Checkpoint)
+	found, err := m.Storage.Review(ctx, f.record.Models, f.job, periods, all.Head().Checkpoint)
 	if err != nil {
 		return nil, err
 	}

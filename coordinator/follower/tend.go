@@ -68,9 +68,9 @@ func pauseAfter(ctx context.Context, err error) {
 	}
 }
 
-// step runs one step of a round, with an end in time and with the context that remote.Delegate and StillOwner need.
+// step runs one step of a round, with an end in time and with the context that StillOwner needs.
 func (m *Manager) step(ctx context.Context, f *follower, do func(context.Context, *follower) error) error {
-	ctx, cancel := context.WithTimeout(m.Dispatcher.Offer(ctx), publishTimeout)
+	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
 	defer cancel()
 	return do(m.asOwner(ctx, f), f)
 }
@@ -118,7 +118,7 @@ func (m *Manager) publish(ctx context.Context, f *follower) error {
 	if head == nil || head.Number == published || !listed {
 		return nil
 	}
-	if err := m.Surroundings.Publish(ctx, f.record.Models, head.Name(), head.Checkpoint); err != nil {
+	if err := m.Storage.Publish(ctx, f.record.Models, head.Name(), head.Checkpoint); err != nil {
 		return fmt.Errorf("publish model %s: %w", head.Name(), err)
 	}
 	if err := m.report(ctx, f, head); err != nil { // afterwards, so that servers need not wait for it

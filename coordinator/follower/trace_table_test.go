@@ -50,7 +50,7 @@ func (w *tracedWorld) write(args []string) {
 	w.remove([]string{name})
 	w.arrive([]string{name})
 	w.writes++
-	w.files[slices.IndexFunc(w.files, func(f FollowedFile) bool { return f.Name == name })].Version = fmt.Sprint(w.writes)
+	w.files[slices.IndexFunc(w.files, func(f chain.File) bool { return f.Name == name })].Version = fmt.Sprint(w.writes)
 	w.records[name] = map[int]int{-dayZero: count}
 	if len(days) > 0 {
 		clear(w.records[name])
@@ -140,7 +140,7 @@ func (w *tracedWorld) findingOf(period []string) chain.Finding {
 }
 
 // judgeDays adds the days of a job to a rejection. Like the gate, it accepts three unusual ones together, and then any other.
-func (w *tracedWorld) judgeDays(j *job.Job, r *Rejection) {
+func (w *tracedWorld) judgeDays(j *job.Job, r *chain.Rejection) {
 	periods := job.Periods(j.Spec.Data.Train, func(name string) (string, job.Span) { return name, w.spanOf(name) })
 	unusual := slices.DeleteFunc(slices.Clone(periods), func(p []string) bool { return w.verdictOf(p[0]) != "unusual" })
 	w.changed = w.changed || len(unusual) >= job.LastingPeriods
@@ -225,7 +225,7 @@ func TestRandomLivesOfATable(t *testing.T) {
 
 // randomDay replaces a day by some parts with new names, or deletes it. One in so many is broken.
 func (w *tracedWorld) randomDay(r *rand.Rand, day, broken int) {
-	w.files = slices.DeleteFunc(w.files, func(f FollowedFile) bool { return w.daysOf(f.Name)[0] == day })
+	w.files = slices.DeleteFunc(w.files, func(f chain.File) bool { return w.daysOf(f.Name)[0] == day })
 	w.verdicts[day] = ""
 	if r.IntN(broken) == 0 {
 		w.verdicts[day] = "broken"
@@ -238,14 +238,14 @@ func (w *tracedWorld) randomDay(r *rand.Rand, day, broken int) {
 func (w *tracedWorld) checkNight(today int, before *proto.Follower) {
 	told, err := w.manager.Following()
 	w.must(err)
-	sound := slices.DeleteFunc(slices.Clone(w.files), func(f FollowedFile) bool { return w.verdictOf(f.Name) != "" })
+	sound := slices.DeleteFunc(slices.Clone(w.files), func(f chain.File) bool { return w.verdictOf(f.Name) != "" })
 	if got := w.manager.follower.chain.Recent(w.files, 0); !slices.Equal(got, sound) {
 		w.t.Fatalf("night %d: the model stands for %v, want %v", today, trainingOn(got).Train, trainingOn(sound).Train)
 	}
-	if slices.ContainsFunc(sound, func(f FollowedFile) bool { return w.daysOf(f.Name)[0] == today }) && told.GetNewest() == before.GetNewest() {
+	if slices.ContainsFunc(sound, func(f chain.File) bool { return w.daysOf(f.Name)[0] == today }) && told.GetNewest() == before.GetNewest() {
 		w.t.Fatalf("night %d: a sound day gives no model", today)
 	}
-	brokenToday := w.verdicts[today] != "" && slices.ContainsFunc(w.files, func(f FollowedFile) bool { return w.daysOf(f.Name)[0] == today })
+	brokenToday := w.verdicts[today] != "" && slices.ContainsFunc(w.files, func(f chain.File) bool { return w.daysOf(f.Name)[0] == today })
 	stuck := told.GetCaughtUp().GetStuck()
 	silent := brokenToday && len(stuck) == 0
 	needless := len(sound) == len(w.files) && len(stuck) > 0
@@ -275,7 +275,7 @@ func TestALargeLinkIsStoredInParts(t *testing.T) {
 		w := newTracedWorld(t, &tracetest.Script{Dir: t.TempDir()})
 		defer w.close()
 		for part := range chain.FilesMax + 1 {
-			w.files = append(w.files, FollowedFile{Name: fmt.Sprintf("d=0/%d", part), Whole: true})
+			w.files = append(w.files, chain.File{Name: fmt.Sprintf("d=0/%d", part), Whole: true})
 		}
 		w.history([]string{"1"})
 		w.restart(nil)

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/coordinator/internal/tracetest"
 	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/coordinator/store"
@@ -58,7 +59,7 @@ func TestTraces(t *testing.T) {
 			// The gate and the referee.
 			"bad": func(args []string) { w.held[args[0]] = true },
 			"matures-badly": func(args []string) {
-				w.matured = append(w.matured, FollowedFile{Name: args[0], HeldBack: "it has no clicks"})
+				w.matured = append(w.matured, chain.File{Name: args[0], HeldBack: "it has no clicks"})
 			},
 			"verdict": w.verdict,
 			"reviews": func(args []string) { w.unreadable = args[0] == "fail" },
@@ -151,19 +152,19 @@ func (w *tracedWorld) ask(r *proto.FollowRequest) {
 // arrive is "arrive FILE ...". A file that is there already gets other content.
 func (w *tracedWorld) arrive(names []string) {
 	for _, name := range names {
-		if at := slices.IndexFunc(w.files, func(f FollowedFile) bool { return f.Name == name }); at >= 0 {
+		if at := slices.IndexFunc(w.files, func(f chain.File) bool { return f.Name == name }); at >= 0 {
 			w.files[at].Size++
 		} else {
-			w.files = append(w.files, FollowedFile{Name: name, Size: 100, Whole: true})
+			w.files = append(w.files, chain.File{Name: name, Size: 100, Whole: true})
 		}
 	}
-	slices.SortFunc(w.files, func(a, b FollowedFile) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(w.files, func(a, b chain.File) int { return strings.Compare(a.Name, b.Name) })
 }
 
 // grow is "grow FILE SECONDS": a file on a disk is written for so long. It ends with "idle?".
 func (w *tracedWorld) grow(args []string) {
 	w.arrive(args[:1])
-	at := slices.IndexFunc(w.files, func(f FollowedFile) bool { return f.Name == args[0] })
+	at := slices.IndexFunc(w.files, func(f chain.File) bool { return f.Name == args[0] })
 	w.files[at].Whole = false
 	for range w.number(args[1]) {
 		w.pass(time.Second)
@@ -174,7 +175,7 @@ func (w *tracedWorld) grow(args []string) {
 
 // remove is "delete FILE ...".
 func (w *tracedWorld) remove(names []string) {
-	w.files = slices.DeleteFunc(w.files, func(f FollowedFile) bool { return slices.Contains(names, f.Name) })
+	w.files = slices.DeleteFunc(w.files, func(f chain.File) bool { return slices.Contains(names, f.Name) })
 }
 
 // tellIdle is "idle?", which shows what fathom run --follow --once goes by.
@@ -254,7 +255,7 @@ func (w *tracedWorld) restart([]string) {
 		w.stop()
 	}
 	ctx, cancel := context.WithCancel(w.t.Context())
-	cfg := Config{Cluster: w, Surroundings: w, Dispatcher: &remote.Dispatcher{Runners: func() []remote.Runner { return nil }}, Log: slog.New(warnings{w: w}), Prefix: "c", Identity: w.identity}
+	cfg := Config{Cluster: w, Storage: w, Dispatcher: &remote.Dispatcher{Runners: func() []remote.Runner { return nil }}, Log: slog.New(warnings{w: w}), Prefix: "c", Identity: w.identity}
 	m, err := Load(ctx, cfg, w.etcd)
 	w.must(err)
 	w.manager = m

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/internal/tracetest"
 	"github.com/fathom-train/fathom/coordinator/store"
@@ -21,13 +22,14 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// tracedWorld is the Cluster and the Surroundings of a trace, and prints what the follower does to them. Checkpoints and the list
+// tracedWorld is the Cluster and the Storage of a trace, and prints what the follower does to them. Checkpoints and the list
 // of files are real files. Commands change it only while the follower sleeps, so it needs no lock.
 type tracedWorld struct {
 	t           *testing.T
 	script      *tracetest.Script
 	etcdRecords tracetest.Records
 	tracedTable
+	plainStorage
 	manager *Manager
 	stop    func() // ends Manager.Run
 
@@ -42,11 +44,11 @@ type tracedWorld struct {
 	jobs     []*Job
 	written  string // the last checkpoint
 
-	// The surroundings. held has the files that the gate rejects, and away makes the model store fail.
-	files         []FollowedFile
+	// The storage. held has the files that the gate rejects, and away makes the model store fail.
+	files         []chain.File
 	models        map[string]*tracedModel
 	held          map[string]bool
-	matured       []FollowedFile // of earlier jobs, which fail in the next verdict
+	matured       []chain.File // of earlier jobs, which fail in the next verdict
 	retrainedWins bool
 	away          bool
 
@@ -245,9 +247,9 @@ func (w *tracedWorld) Needs(string) bool    { return false }
 func (w *tracedWorld) ChainedTo() string    { return "" }
 func (w *tracedWorld) Stranded(uint64) bool { return false }
 
-// The Surroundings, with all that they may implement besides.
+// The Storage.
 
-func (w *tracedWorld) Arrivals(context.Context, job.Data) ([]FollowedFile, error) {
+func (w *tracedWorld) Arrivals(context.Context, job.Data) ([]chain.File, error) {
 	return slices.Clone(w.files), nil
 }
 
@@ -295,12 +297,12 @@ func (w *tracedWorld) Repair(_ context.Context, _ string, kept map[string]string
 	return repaired, nil
 }
 
-func (w *tracedWorld) Judge(_ context.Context, s *proto.JobStatus, _ string) (*Rejection, error) {
+func (w *tracedWorld) Judge(_ context.Context, s *proto.JobStatus, _ string) (*chain.Rejection, error) {
 	j, err := job.FromJSON(s.GetSpec())
 	if err != nil {
 		return nil, err
 	}
-	r := &Rejection{Files: map[string]string{}, Matured: w.matured, Short: map[string]bool{}, Plausible: map[string]bool{}}
+	r := &chain.Rejection{Files: map[string]string{}, Matured: w.matured, Short: map[string]bool{}, Plausible: map[string]bool{}}
 	w.matured = nil
 	for _, name := range j.Spec.Data.Train {
 		if w.held[name] {
@@ -326,7 +328,7 @@ func (w *tracedWorld) Merge(_ context.Context, order MergeOrder) (changed bool, 
 		merged, _ := job.ParseServed(m.Files[len(m.Files)-1]) // only such files are merged
 		merged.Follower = order.Follower
 		merged.Model = m.Model
-		w.files = slices.DeleteFunc(w.files, func(f FollowedFile) bool { return slices.Contains(m.Files, f.Name) })
+		w.files = slices.DeleteFunc(w.files, func(f chain.File) bool { return slices.Contains(m.Files, f.Name) })
 		w.arrive([]string{merged.Name("csv")})
 		w.say("data: merge %v, which model %d has", m.Files, m.Model)
 	}

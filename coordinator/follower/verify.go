@@ -70,7 +70,7 @@ func (m *Manager) storeIsThere(ctx context.Context, f *follower) error {
 	if list, err := m.ownList(ctx, f); list != nil || err != nil {
 		return err
 	}
-	if last, err := m.Surroundings.Last(ctx, f.record.Models); last > 0 || err != nil {
+	if last, err := m.Storage.Last(ctx, f.record.Models); last > 0 || err != nil {
 		return err
 	}
 	return fmt.Errorf("the model store %s is empty or gone: check that its volume is mounted", f.record.Models)

@@ -2,7 +2,6 @@ package follower
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,22 +10,13 @@ import (
 	"github.com/fathom-train/fathom/proto"
 )
 
-// Withdrawals is implemented by Surroundings whose model stores record rollbacks.
-type Withdrawals interface {
-	// Withdrawn reports whether a model has been rolled back in its store.
-	Withdrawn(ctx context.Context, models, name string) (bool, error)
-}
-
-// ErrModelInUse is returned by Surroundings.Remove for a model that has to stay, such as one with a label.
-var ErrModelInUse = errors.New("the model is in use")
-
 // leaveWithdrawn goes back to before the oldest model that has been withdrawn in the store. Otherwise the next model
 // would continue from it, and bring back what was rolled back.
 func (m *Manager) leaveWithdrawn(ctx context.Context, f *follower) error {
 	all := m.chainOf(f)
 	head := all.Head()
 	// The store is asked as often as for new files, and before every new model is published.
-	if m.withdrawals == nil || head == nil || head.Number == f.published && time.Now().Before(f.arrivals.next) {
+	if head == nil || head.Number == f.published && time.Now().Before(f.arrivals.next) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
@@ -36,7 +26,7 @@ func (m *Manager) leaveWithdrawn(ctx context.Context, f *follower) error {
 		if link.State != chain.Trained || link.Checkpoint == "" {
 			continue
 		}
-		withdrawn, err := m.withdrawals.Withdrawn(ctx, f.record.Models, link.Name())
+		withdrawn, err := m.Storage.Withdrawn(ctx, f.record.Models, link.Name())
 		if err != nil {
 			return err
 		}

@@ -82,47 +82,41 @@ type Dispatcher struct {
 	took  time.Duration // how long that task took
 }
 
-type dispatcherKey struct{}
-
-// Offer returns a context for Delegate, whose released signature has no other way to find the remote tasks.
-func (d *Dispatcher) Offer(ctx context.Context) context.Context {
-	return context.WithValue(ctx, dispatcherKey{}, d)
-}
-
-// Delegate has a remote task done by those that a context offers.
-func Delegate(ctx context.Context, order *proto.RemoteTask) {
-	if d, _ := ctx.Value(dispatcherKey{}).(*Dispatcher); d != nil {
-		if err := d.delegate(ctx, order); err != nil && ctx.Err() == nil {
-			d.Log.Warn("the coordinator works on the model itself, which takes its memory and scratch space", "checkpoint", order.GetCheckpoint(), "error", err)
-		}
+// Delegate has a node do a task on a checkpoint, if the model is large. The caller then does whatever is left of the task, so a
+// failure is only logged.
+func (d *Dispatcher) Delegate(ctx context.Context, order *proto.RemoteTask) {
+	if d == nil {
+		return
+	}
+	if err := d.delegate(ctx, order); err != nil && ctx.Err() == nil {
+		d.Log.Warn("the coordinator works on the model itself, which takes its memory and scratch space", "checkpoint", order.GetCheckpoint(), "error", err)
 	}
 }
 
-// VerifyElsewhere is the Elsewhere of a checkpoint.Verifier. It uses the remote tasks that a context offers.
-func VerifyElsewhere(ctx context.Context, order *proto.RemoteTask) bool {
+// Verify reports whether a node has found the files of a task intact. It is the Elsewhere of a checkpoint.Verifier.
+func (d *Dispatcher) Verify(ctx context.Context, order *proto.RemoteTask) bool {
 	var timeout time.Duration
 	for _, f := range order.GetVerifyFiles() {
 		timeout += time.Duration(f.GetBytes()) * byteTimeout
 	}
-	return elsewhere(ctx, order, timeout, "the coordinator verifies files itself") == nil
+	return d.elsewhere(ctx, order, timeout, "the coordinator verifies files itself") == nil
 }
 
-// ExplainElsewhere has a node write the result of a published model of any size. It reads the model, and less data than the training did.
-func ExplainElsewhere(ctx context.Context, order *proto.RemoteTask) error {
+// Explain has a node write the result of a published model of any size. It reads the model, and less data than the training did.
+func (d *Dispatcher) Explain(ctx context.Context, order *proto.RemoteTask) error {
 	timeout := min(time.Duration(order.GetJob().GetTrainSeconds())*time.Second, readingTimeout)
 	for _, t := range order.GetJob().GetTables() {
 		timeout += time.Duration(t.GetRows()) * rowTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
 	defer cancel()
-	return elsewhere(ctx, order, timeout, "no node has explained the model")
+	return d.elsewhere(ctx, order, timeout, "no node has explained the model")
 }
 
 var errNoRunner = errors.New("no worker or server can do it")
 
 // elsewhere runs a remote task other than an export, and logs a warning if it fails.
-func elsewhere(ctx context.Context, order *proto.RemoteTask, timeout time.Duration, warning string) error {
-	d, _ := ctx.Value(dispatcherKey{}).(*Dispatcher)
+func (d *Dispatcher) elsewhere(ctx context.Context, order *proto.RemoteTask, timeout time.Duration, warning string) error {
 	if d == nil {
 		return errNoRunner
 	}

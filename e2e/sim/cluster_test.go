@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
@@ -62,8 +63,8 @@ type cluster struct {
 	// replaceAfter is that of the coordinators; 0: their default, which no schedule reaches.
 	replaceAfter time.Duration
 	change       func(*job.Job) // makes another job of the usual one; may be nil
-	// surroundings and chainedRows are those of the coordinators.
-	surroundings coordinator.Surroundings
+	// storage, if set, returns the Config.Storage of a coordinator that starts. chainedRows is its Config.ChainedRows.
+	storage func() follower.Storage
 	// configure, if set, changes what else they are started with.
 	configure   func(*coordinator.Config)
 	chainedRows uint64
@@ -226,8 +227,11 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 	case roleCoordinator:
 		p.store = &storeClient{Store: c.memory.Open()}
 		cfg := coordinator.Config{Node: n.name, Advertise: n.addr, Store: p.store, Logger: log,
-			Registerer: prometheus.NewRegistry(), Listener: p.host, ReplaceAfter: c.replaceAfter, Surroundings: c.surroundings, ChainedRows: c.chainedRows}
+			Registerer: prometheus.NewRegistry(), Listener: p.host, ReplaceAfter: c.replaceAfter, ChainedRows: c.chainedRows}
 		cfg.Relays = func(*job.Job, []int) bool { return c.relays.Load() }
+		if c.storage != nil {
+			cfg.Storage = c.storage()
+		}
 		if c.configure != nil {
 			c.configure(&cfg)
 		}

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -13,7 +14,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/follower"
+	"github.com/fathom-train/fathom/coordinator/follower/chain"
+	"github.com/fathom-train/fathom/coordinator/follower/followertest"
+	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
@@ -33,6 +37,7 @@ const (
 // following stands in for the data files and the model store of a follower. Each file arrives when the model of the
 // one before is published, so every run has the same jobs.
 type following struct {
+	followertest.Storage
 	wrong *verdict
 	files []string
 
@@ -48,12 +53,12 @@ func (f *following) published() []string {
 	return slices.Clone(f.hashes)
 }
 
-func (f *following) Arrivals(context.Context, job.Data) (all []coordinator.FollowedFile, _ error) {
+func (f *following) Arrivals(context.Context, job.Data) (all []chain.File, _ error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for i, name := range f.files {
 		if i == 0 || i <= len(f.hashes) && !f.paused {
-			all = append(all, coordinator.FollowedFile{Name: name, Size: 1, Whole: true})
+			all = append(all, chain.File{Name: name, Size: 1, Whole: true})
 		}
 	}
 	return all, nil
@@ -62,9 +67,19 @@ func (f *following) Arrivals(context.Context, job.Data) (all []coordinator.Follo
 func (f *following) Last(context.Context, string) (uint64, error) { return 0, nil }
 func (f *following) Remove(context.Context, string, string) error { return nil }
 
+// followingStorage is the Storage of one coordinator.
+type followingStorage struct {
+	*following
+	dispatcher *remote.Dispatcher
+}
+
+func (f *following) storage() follower.Storage { return &followingStorage{following: f} }
+
+func (f *followingStorage) SetDispatcher(d *remote.Dispatcher) { f.dispatcher = d }
+
 // Publish reads the checkpoint with its bases, which must give its hash.
-func (f *following) Publish(ctx context.Context, models, name, from string) error {
-	coordinator.Delegate(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_ADD_MODEL, Checkpoint: from, Models: models, Name: name})
+func (f *followingStorage) Publish(ctx context.Context, models, name, from string) error {
+	f.dispatcher.Delegate(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_ADD_MODEL, Checkpoint: from, Models: models, Name: name})
 	b, err := checkpoint.Open(ctx, from)
 	if err != nil {
 		return err
@@ -173,7 +188,7 @@ func follow(t *testing.T, files []string, seed uint64, s schedule, known *truth,
 		}
 		f := &following{wrong: v, files: files, paused: true}
 		c := newCluster(v, rand.New(&lockedSource{src: rand.NewPCG(seed, 0xfa)}), filepath.Join(dir, "files"), slog.New(takeovers{counting{to}}), known, s,
-			func(c *cluster) { c.surroundings, c.chainedRows = f, chainedRows })
+			func(c *cluster) { c.storage, c.chainedRows = f.storage, chainedRows })
 		defer c.stop()
 		c.change = func(j *job.Job) {
 			j.Spec.Data.Train, j.Spec.Data.Valid, j.Spec.Data.Test = files, nil, nil

@@ -156,7 +156,7 @@ func TestAFollowerInterruptsAnExperiment(t *testing.T) {
 		folder := t.TempDir()
 		must(t, os.Link(files[0], filepath.Join(folder, "0.csv")))
 		f := &following{wrong: &verdict{}, files: files, paused: true}
-		withTeam(t, func(c *cluster) { c.surroundings = f }, func(c team) {
+		withTeam(t, func(c *cluster) { c.storage = f.storage }, func(c team) {
 			c.change = func(j *job.Job) {
 				j.Spec.Data = job.Data{Root: folder, Format: "csv", Train: files, Fields: j.Spec.Data.Fields}
 				j.Spec.Train.Epochs = 1

@@ -41,7 +41,7 @@ func (v *volume) apply(ctx context.Context, a appliedJob) (outcome string) {
 	c := newCluster(v.wrong, v.rng, dir, v.log, known, schedule{}, func(c *cluster) {
 		c.remoteTasks = v.remoteTasks
 		c.configure = func(cfg *coordinator.Config) {
-			cfg.Submit, cfg.Publish, cfg.Publisher = j.JSON(), v.models, publish.New(2, a.force)
+			cfg.Submit, cfg.Publish, cfg.Storage = j.JSON(), v.models, publish.New(2, a.force)
 		}
 	})
 	defer c.stop()

@@ -21,7 +21,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
@@ -93,7 +93,8 @@ func onVolume(t *testing.T, seed uint64, files func(dir string) []string, test f
 		known, v := newTruth(), &volume{dir: dir, models: filepath.Join(dir, "models"), seen: map[string]published{}}
 		known.branches = true
 		newCluster(wrong, rand.New(&lockedSource{src: rand.NewPCG(seed, 0xfa)}), filepath.Join(dir, "files"), log, known, schedule{}, func(c *cluster) {
-			c.surroundings, c.remoteTasks = publish.New(0, false), new(finish.Exporter).RunTask
+			c.storage = func() follower.Storage { return publish.New(0, false) }
+			c.remoteTasks = new(finish.Exporter).RunTask
 			c.chainedRows, v.cluster = 1, c
 			for _, change := range changes {
 				change(c)
@@ -393,7 +394,7 @@ func TestOverlappingPublishers(t *testing.T) {
 		publisher := publish.New(0, false)
 		publish := func(s *proto.JobStatus) bool {
 			for range 100 {
-				if _, err := publisher.PublishJob(ctx, v.models, s, checkpointOf(s)); err == nil || errors.As(err, new(coordinator.HeldBack)) {
+				if _, err := publisher.PublishJob(ctx, v.models, s, checkpointOf(s)); err == nil || errors.As(err, new(follower.HeldBack)) {
 					return err == nil
 				} else if !errors.Is(err, syscall.EIO) {
 					v.must(err)

@@ -17,7 +17,6 @@ import (
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker"
-	"github.com/fathom-train/fathom/worker/publish"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
@@ -66,7 +65,6 @@ func standing(c *cluster) {
 	c.worker = func(cfg *worker.Config) { cfg.StandIn = nil }
 	c.replaceAfter = 5 * time.Second
 	c.configure = func(cfg *coordinator.Config) {
-		cfg.Publisher = publish.New(0, false)
 		cfg.CheckpointDir = filepath.Join(c.scratch, "kept")
 	}
 }

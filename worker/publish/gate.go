@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
@@ -15,8 +15,8 @@ import (
 // reasonMax bounds the reasons of a file, so that those of a job's files fit into one write of the coordinator.
 const reasonMax = 400
 
-// Judge implements coordinator.Gate.
-func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint string) (*coordinator.Rejection, error) {
+// Judge implements follower.Storage.
+func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint string) (*chain.Rejection, error) {
 	j, err := job.FromJSON(s.GetSpec())
 	if err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint st
 			periods = append(periods, gate.Finding{Name: gate.Name(name), Files: []string{name}})
 		}
 	}
-	r := &coordinator.Rejection{Files: map[string]string{}, Model: of(""), Short: map[string]bool{}, Plausible: map[string]bool{}}
+	r := &chain.Rejection{Files: map[string]string{}, Model: of(""), Short: map[string]bool{}, Plausible: map[string]bool{}}
 	for _, period := range periods {
 		why := of(period.Name)
 		for _, name := range period.Files {
@@ -53,7 +53,7 @@ func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint st
 			}
 			r.Short[name], r.Plausible[name] = period.Short, period.Plausible
 			if slices.Contains(earlier, name) {
-				r.Matured = append(r.Matured, coordinator.FollowedFile{Name: name, HeldBack: "its labels have matured, and " + why})
+				r.Matured = append(r.Matured, chain.File{Name: name, HeldBack: "its labels have matured, and " + why})
 			} else {
 				r.Files[name] = why
 			}
@@ -65,13 +65,13 @@ func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint st
 	return r, nil
 }
 
-// Compare implements follower.Referee.
+// Compare implements follower.Storage.
 func (p *Publisher) Compare(ctx context.Context, models string, update *job.Job, checkpoint string) (wins bool, scores string, err error) {
 	c, err := p.contest(ctx, models, update, checkpoint)
 	return c.Wins, c.Scores, err
 }
 
-// CompareCorrected implements follower.Tables.
+// CompareCorrected implements follower.Storage.
 func (p *Publisher) CompareCorrected(ctx context.Context, models string, update *job.Job, checkpoint string) (wins bool, scores string, err error) {
 	c, err := p.contest(ctx, models, update, checkpoint)
 	return c.Wins || c.Close, c.Scores, err
@@ -79,7 +79,7 @@ func (p *Publisher) CompareCorrected(ctx context.Context, models string, update 
 
 func (p *Publisher) contest(ctx context.Context, models string, update *job.Job, checkpoint string) (gate.Contest, error) {
 	e := &proto.RemoteTask{Kind: proto.RemoteTask_KIND_COMPARE_MODELS, Checkpoint: checkpoint, Models: models, Contest: update.JSON()}
-	coordinator.Delegate(ctx, e)
+	p.dispatcher.Load().Delegate(ctx, e)
 	c, err := p.exporter.Compare(ctx, e, false)
 	c.Scores = show.Clip(c.Scores, reasonMax)
 	return c, err

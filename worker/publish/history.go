@@ -16,7 +16,7 @@ import (
 	"github.com/fathom-train/fathom/worker/publish/history"
 )
 
-// History implements follower.Historian.
+// History implements follower.Storage.
 func (*Publisher) History(ctx context.Context, order follower.HistoryOrder) (follower.History, error) {
 	return history.Of(ctx, order)
 }

@@ -91,7 +91,7 @@ func (e ledgerEntry) write(ctx context.Context, suffix, line string) error {
 	})
 }
 
-// Begin implements follower.Ledger.
+// Begin implements follower.Storage.
 func (*Publisher) Begin(ctx context.Context, models, identity string) error {
 	return jobEntry(models, identity).begin(ctx)
 }

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
@@ -22,7 +21,7 @@ import (
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
-// Newest implements coordinator.Publisher.
+// Newest implements follower.Storage.
 func (*Publisher) Newest(ctx context.Context, location string) (string, error) {
 	w, err := trained.ResolveWarmStart(ctx, location)
 	if w.Home == "" && (err != nil || w.Artifact == location) {
@@ -31,7 +30,7 @@ func (*Publisher) Newest(ctx context.Context, location string) (string, error) {
 	return cmp.Or(w.Checkpoint, w.Artifact), err
 }
 
-// PublishJob implements coordinator.Publisher.
+// PublishJob implements follower.Storage.
 func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobStatus, from string) (string, error) {
 	m, err := finish.New(s, "")
 	if err != nil {
@@ -87,7 +86,7 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 	return next.record(ctx)
 }
 
-// admit has the publishing gate judge a model, and returns a coordinator.HeldBack if the model must stay out of its store.
+// admit has the publishing gate judge a model, and returns a follower.HeldBack if the model must stay out of its store.
 func (p *Publisher) admit(ctx context.Context, m *finish.Model, next *successor, e *proto.RemoteTask) error {
 	var v *report.Verdict
 	var failure error
@@ -102,7 +101,7 @@ func (p *Publisher) admit(ctx context.Context, m *finish.Model, next *successor,
 		return err
 	}
 	if m.Result.Gate.Failed() && !p.force {
-		return coordinator.HeldBack(m.Result.Gate.Reasons())
+		return follower.HeldBack(m.Result.Gate.Reasons())
 	}
 	if why := unjudged(m.Job, v, failure); why != "" && current != "" {
 		m.Result.Warnings = append(m.Result.Warnings, report.Unjudged+", because "+why)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/report"
 )
@@ -84,7 +84,7 @@ func TestPruningSparesModelsInUse(t *testing.T) {
 		t.Errorf("%v are left, %v", got, err)
 	}
 	for _, name := range []string{"000001", "000004"} {
-		if err := New(0, false).Remove(ctx, place, name); !errors.Is(err, coordinator.ErrModelInUse) {
+		if err := New(0, false).Remove(ctx, place, name); !errors.Is(err, follower.ErrModelInUse) {
 			t.Errorf("a follower deletes %s: %v", name, err)
 		}
 	}

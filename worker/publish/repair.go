@@ -15,7 +15,7 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// Repair implements coordinator.Repairs.
+// Repair implements follower.Storage.
 func (p *Publisher) Repair(ctx context.Context, models string, kept map[string]string) (repaired []string, err error) {
 	all, err := artifact.ReadLineage(ctx, models)
 	if err != nil {

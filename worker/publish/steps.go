@@ -3,15 +3,14 @@
 package publish
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/proto"
@@ -23,11 +22,13 @@ import (
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
-// Publisher is both the Surroundings and the Publisher of a coordinator.
+// Publisher is the follower.Storage of one coordinator.
 type Publisher struct {
 	keep     int
 	force    bool
 	exporter finish.Exporter
+	// dispatcher is nil until the coordinator leads.
+	dispatcher atomic.Pointer[remote.Dispatcher]
 
 	// mu guards the course of the job that was last seen training.
 	mu       sync.Mutex
@@ -37,16 +38,21 @@ type Publisher struct {
 	abandoned []string
 }
 
-var _ follower.Complete = (*Publisher)(nil)
+var _ follower.Storage = (*Publisher)(nil)
 
 // New returns a publisher. Of the models of single jobs, the newest keep ones stay, or all with 0. force publishes
 // such a model even if it fails the publishing gate, or has been overtaken.
 func New(keep int, force bool) *Publisher {
-	return &Publisher{keep: keep, force: force, exporter: finish.Exporter{Verifier: checkpoint.Verifier{Elsewhere: remote.VerifyElsewhere}}}
+	p := &Publisher{keep: keep, force: force}
+	p.exporter.Verifier.Elsewhere = func(ctx context.Context, e *proto.RemoteTask) bool { return p.dispatcher.Load().Verify(ctx, e) }
+	return p
 }
 
+// SetDispatcher implements follower.Storage.
+func (p *Publisher) SetDispatcher(d *remote.Dispatcher) { p.dispatcher.Store(d) }
+
 func (p *Publisher) judge(ctx context.Context, e *proto.RemoteTask) (*report.Verdict, error) {
-	coordinator.Delegate(ctx, e)
+	p.dispatcher.Load().Delegate(ctx, e)
 	return p.exporter.Judge(ctx, e, false)
 }
 
@@ -57,7 +63,7 @@ func (p *Publisher) add(ctx context.Context, e *proto.RemoteTask) error {
 		return err
 	}
 	if broken {
-		coordinator.Delegate(ctx, e)
+		p.dispatcher.Load().Delegate(ctx, e)
 	}
 	// Only a follower verifies what a node has written, because its next models build on it.
 	if err := p.exporter.Add(ctx, e, broken && !e.GetOnce()); err != nil {
@@ -69,7 +75,7 @@ func (p *Publisher) add(ctx context.Context, e *proto.RemoteTask) error {
 	return gate.Copy(ctx, e.GetCheckpoint(), checkpoint.Join(e.GetModels(), e.GetName()))
 }
 
-// Observe implements follower.Reporter.
+// Observe implements follower.Storage.
 func (p *Publisher) Observe(s *proto.JobStatus) { p.courseOf(s) }
 
 func (p *Publisher) courseOf(s *proto.JobStatus) report.Run {
@@ -82,7 +88,7 @@ func (p *Publisher) courseOf(s *proto.JobStatus) report.Run {
 	return p.course
 }
 
-// Report implements follower.Reporter. The coordinator never explains a model itself, because that reads the data.
+// Report implements follower.Storage. The coordinator never explains a model itself, because that reads the data.
 func (p *Publisher) Report(ctx context.Context, e *proto.RemoteTask) error {
 	at, s := checkpoint.Join(e.GetModels(), e.GetName()), e.GetJob()
 	if _, err := checkpoint.Modified(ctx, at, report.PageFile); !errors.Is(err, fs.ErrNotExist) {
@@ -93,7 +99,7 @@ func (p *Publisher) Report(ctx context.Context, e *proto.RemoteTask) error {
 		return err
 	}
 	if m.Explainable() { // the warning is stored only if the node has left no result
-		m.Unexplained(cmp.Or(remote.ExplainElsewhere(ctx, e), errors.New("the node runs an older version")))
+		m.Unexplained(p.dispatcher.Load().Explain(ctx, e))
 	}
 	run := p.courseOf(s)
 	run.Scores, run.Spec = report.StatusOf(s).Scores, s.GetSpec()
@@ -108,7 +114,7 @@ func (p *Publisher) Report(ctx context.Context, e *proto.RemoteTask) error {
 	return trained.WithBucket(ctx, at, func(b checkpoint.Bucket) error { return b.Create(ctx, report.PageFile, page.Write) })
 }
 
-// Findings implements follower.Reporter.
+// Findings implements follower.Storage.
 func (*Publisher) Findings(ctx context.Context, model string) ([]byte, error) {
 	r, err := report.Read(ctx, checkpoint.Join(model, report.ResultFile))
 	if errors.Is(err, fs.ErrNotExist) { // a job was repeated whose model has been deleted

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
@@ -95,7 +94,7 @@ func (s *successor) current(ctx context.Context) (string, error) {
 	return name, err
 }
 
-// check returns coordinator.HeldBack unless the model may replace the current one. was is its name if it has been published
+// check returns follower.HeldBack unless the model may replace the current one. was is its name if it has been published
 // already, so that the pointer must not move.
 func (s *successor) check(ctx context.Context, current string) (was string, err error) {
 	all, err := artifact.ReadLineage(ctx, s.models)
@@ -113,9 +112,9 @@ func (s *successor) check(ctx context.Context, current string) (was string, err 
 	now, parent := all.Named(current), all.WithHash(s.from)
 	switch gone := parent.Withdrawn(); {
 	case gone != nil:
-		return "", coordinator.HeldBack{"it continues from model " + gone.Name + ", which is withdrawn"}
+		return "", follower.HeldBack{"it continues from model " + gone.Name + ", which is withdrawn"}
 	case instead != "":
-		return "", coordinator.HeldBack{"the store has it already as model " + s.name + ", which is withdrawn"}
+		return "", follower.HeldBack{"the store has it already as model " + s.name + ", which is withdrawn"}
 	case now == nil:
 		return "", nil
 	case s.repeated, current != s.name && now.Descends(s.name):
@@ -123,11 +122,11 @@ func (s *successor) check(ctx context.Context, current string) (was string, err 
 	case now.Manifest != nil && (now.Manifest.StateHash == s.from || now.Manifest.StateHash == s.hash):
 		return "", nil
 	case parent != nil && !slices.Contains(slices.Collect(maps.Values(labels)), parent.Name):
-		return "", coordinator.HeldBack{"it continues from model " + parent.Name + ", and would lose the data of the current model " + current + ": train it again from the store"}
+		return "", follower.HeldBack{"it continues from model " + parent.Name + ", and would lose the data of the current model " + current + ": train it again from the store"}
 	}
 	at, err := artifact.PublishedAt(ctx, checkpoint.Join(s.models, current))
 	if err == nil && at.After(s.began) {
-		return "", coordinator.HeldBack{"another job has published model " + current + " since this one began"}
+		return "", follower.HeldBack{"another job has published model " + current + " since this one began"}
 	}
 	return "", err
 }
@@ -143,7 +142,7 @@ func (s *successor) record(ctx context.Context) (string, error) {
 
 // discard withdraws what was exported of a job's model if that is held back, so that no rollback leads to it. It returns why.
 func (s *successor) discard(ctx context.Context, why error) error {
-	if s.repeated || !errors.As(why, new(coordinator.HeldBack)) {
+	if s.repeated || !errors.As(why, new(follower.HeldBack)) {
 		return why
 	}
 	current, err := s.current(ctx)

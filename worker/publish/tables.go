@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
@@ -17,7 +16,7 @@ import (
 	"github.com/fathom-train/fathom/worker/gate"
 )
 
-// Span implements follower.Tables.
+// Span implements follower.Storage.
 func (*Publisher) Span(ctx context.Context, j *job.Job, f chain.File) (job.Span, error) {
 	span, err := dataset.Inventory{}.SpanOf(ctx, j, dataset.Arrived{Name: f.Name, Size: f.Size})
 	if err != nil && ctx.Err() == nil && !bucket.Passing(err, false) { // a coordinator may lack the scratch space that a worker has
@@ -27,24 +26,24 @@ func (*Publisher) Span(ctx context.Context, j *job.Job, f chain.File) (job.Span,
 	return span, err
 }
 
-// Select implements follower.Tables.
+// Select implements follower.Storage.
 func (*Publisher) Select(ctx context.Context, d job.Data, names []string) (patterns []string, snapshot []byte, err error) {
 	return dataset.Select(ctx, d, names)
 }
 
-// Periods implements follower.Tables.
+// Periods implements follower.Storage.
 func (*Publisher) Periods(ctx context.Context, checkpoint string) ([]chain.Finding, error) {
 	found, err := gate.Periods(ctx, checkpoint)
 	return findingsOf(found), err
 }
 
-// LabelShift implements follower.Tables.
+// LabelShift implements follower.Storage.
 func (*Publisher) LabelShift(ctx context.Context, checkpoint string) (job.LabelShift, error) {
 	return gate.LabelShift(ctx, checkpoint)
 }
 
-// Review implements follower.Tables.
-func (*Publisher) Review(ctx context.Context, models string, j *job.Job, periods [][]chain.File, checkpoint string) ([]chain.Finding, error) {
+// Review implements follower.Storage.
+func (p *Publisher) Review(ctx context.Context, models string, j *job.Job, periods [][]chain.File, checkpoint string) ([]chain.Finding, error) {
 	request := gate.Reviewed{Root: j.Spec.Data.Root, Gate: j.Spec.Gate}
 	state := sha256.New()
 	for _, p := range periods {
@@ -60,7 +59,7 @@ func (*Publisher) Review(ctx context.Context, models string, j *job.Job, periods
 	if err != nil {
 		return nil, err
 	}
-	coordinator.Delegate(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_REVIEW_FILES, Checkpoint: checkpoint, Models: models, Review: encoded})
+	p.dispatcher.Load().Delegate(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_REVIEW_FILES, Checkpoint: checkpoint, Models: models, Review: encoded})
 	found, err := gate.Review(ctx, encoded, checkpoint, "", false)
 	return findingsOf(found), err
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/deploy/jobfile"
 	"github.com/fathom-train/fathom/deploy/kube/launch"
 	"github.com/fathom-train/fathom/deploy/kube/manifest"
@@ -102,8 +102,8 @@ func check(l job.Launch) error {
 	switch {
 	case l.NewOnly && !l.Follow:
 		return errors.New("--new-only is for --follow")
-	case l.KeepModels > coordinator.ModelsMax:
-		return fmt.Errorf("--keep-models %d: at most %d models are kept", l.KeepModels, coordinator.ModelsMax)
+	case l.KeepModels > follower.ModelsMax:
+		return fmt.Errorf("--keep-models %d: at most %d models are kept", l.KeepModels, follower.ModelsMax)
 	case l.Follow && l.ForcePublish:
 		return errors.New("--force-publish is for a job that is trained once, and not for --follow")
 	case l.Follow:

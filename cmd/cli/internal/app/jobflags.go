@@ -14,7 +14,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/cmd/internal/train/shortjob"
-	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/deploy/jobfile"
 	"github.com/fathom-train/fathom/deploy/kube/request"
 	"github.com/fathom-train/fathom/proto"
@@ -102,8 +102,8 @@ func (f *JobFlags) CheckOnly(cmd *cobra.Command, names ...string) error {
 			return fault.Input(fmt.Errorf("--%s is for --follow", name))
 		}
 	}
-	if f.Keep > coordinator.ModelsMax {
-		return fault.Input(fmt.Errorf("--keep-models %d: at most %d models are kept", f.Keep, coordinator.ModelsMax))
+	if f.Keep > follower.ModelsMax {
+		return fault.Input(fmt.Errorf("--keep-models %d: at most %d models are kept", f.Keep, follower.ModelsMax))
 	}
 	return nil
 }

@@ -51,8 +51,8 @@ func NewCoordinator(a *app.App) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return runProcess(cmd.Context(), a, identity.Coordinator, &f, append([]string{cfg.Listen, cfg.Advertise}, cfg.Etcd...), func(p *process.Process) (process.Component, []string, error) {
 				cfg.Node, cfg.Logger, cfg.Registerer = f.name, p.Log, p.Registry
-				publisher := publish.New(int(models.Keep), models.Force)
-				cfg.Identity, cfg.Surroundings, cfg.Publisher = p.Identity, publisher, publisher
+				cfg.Identity = p.Identity
+				cfg.Storage = publish.New(int(models.Keep), models.Force)
 				if page && p.Identity == nil {
 					return nil, nil, fault.Input(errors.New("--page needs credentials, by which it knows who may look: without them fathom page serves it, with a key in its address"))
 				}

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/follower"
+	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
@@ -23,14 +23,14 @@ import (
 )
 
 // Arrivals returns the files that the training split names now.
-func (p *Publisher) Arrivals(ctx context.Context, d job.Data) (files []coordinator.FollowedFile, err error) {
+func (p *Publisher) Arrivals(ctx context.Context, d job.Data) (files []chain.File, err error) {
 	found, err := dataset.TakeSurvey(ctx, d)
 	for _, f := range found.Files {
-		files = append(files, coordinator.FollowedFile{Name: f.Name, Size: f.Size, Version: f.Version, Whole: f.Whole,
+		files = append(files, chain.File{Name: f.Name, Size: f.Size, Version: f.Version, Whole: f.Whole,
 			Uncommitted: f.Uncommitted, Rewritten: f.Rewritten != ""})
 	}
 	for _, folder := range found.Writing {
-		files = append(files, coordinator.FollowedFile{Name: folder, Uncommitted: true})
+		files = append(files, chain.File{Name: folder, Uncommitted: true})
 	}
 	p.noteAbandoned(found.Abandoned)
 	if err == nil && len(files) == 0 {
@@ -135,7 +135,7 @@ func (*Publisher) Remove(ctx context.Context, models, name string) error {
 		return err
 	}
 	if slices.Contains(pinned, name) || len(pinned) > 0 && fallback(all, pinned[len(pinned)-1]) == name {
-		return coordinator.ErrModelInUse
+		return follower.ErrModelInUse
 	}
 	return artifact.Remove(ctx, models, name)
 }
