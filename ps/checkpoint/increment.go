@@ -15,9 +15,6 @@ import (
 // An incremental file has only the rows that have changed since a file of an earlier checkpoint below the same base
 // directory. It needs that file and its bases, but not the earlier checkpoint's manifest.
 
-// formatIncremental is the version of manifests with an incremental file.
-const formatIncremental = 2
-
 // basesMax is how many bases a file has at most.
 const basesMax = 64
 

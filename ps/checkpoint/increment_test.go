@@ -36,9 +36,6 @@ func TestBasesStayWhileTheyAreNeeded(t *testing.T) {
 		second := extend(t, b, first)
 		third := extend(t, b, second)
 		other := commit(t, b, 4)
-		if first.Format != 1 || third.Format != 2 {
-			t.Errorf("formats %d and %d: earlier versions must read the first and refuse the second", first.Format, third.Format)
-		}
 		own, err := Open(ctx, Join(location, third.Name()))
 		if err != nil {
 			t.Fatal(err)

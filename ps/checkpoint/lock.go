@@ -37,24 +37,16 @@ func (d directory) lock(ctx context.Context, name string, apart bool) (unlock fu
 	if err := makeDirs(string(d)); err != nil {
 		return nil, err
 	}
-	var held []*os.File
-	unlock = sync.OnceFunc(func() {
-		for _, f := range held {
-			f.Close() // nothing was written
-		}
-	})
 	path := filepath.Join(string(d), lockPrefix)
 	if apart {
 		path += "-" + filepath.Base(name)
-	} else if held, err = lockAsBefore(ctx, string(d)); err != nil {
-		return nil, err
 	}
 	f, err := openLock(path)
-	if err == nil {
-		held = append(held, f)
-		err = await(ctx, f)
+	if err != nil {
+		return nil, err
 	}
-	if unsupported := (errNoLocks{}); errors.As(err, &unsupported) {
+	unlock = sync.OnceFunc(func() { f.Close() }) // nothing was written
+	if err := await(ctx, f); errors.As(err, new(errNoLocks)) {
 		warnedOfLocks.Do(func() {
 			slog.Warn("the volume has no locks, so only one process at a time may publish to it, label or roll back", "store", string(d), "error", err)
 		})
@@ -63,18 +55,6 @@ func (d directory) lock(ctx context.Context, name string, apart bool) (unlock fu
 		return nil, err
 	}
 	return unlock, nil
-}
-
-// lockAsBefore takes the lock of the directory itself, which is the only one that releases up to 0.7 know.
-func lockAsBefore(ctx context.Context, dir string) ([]*os.File, error) {
-	f, err := os.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := await(ctx, f); err != nil && !errors.As(err, new(errNoLocks)) {
-		return nil, errors.Join(err, f.Close())
-	}
-	return []*os.File{f}, nil
 }
 
 // openLock opens a lock's file for writing. Everybody may, because several users share a store and the file stays empty.

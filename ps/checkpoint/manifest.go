@@ -12,7 +12,6 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
-	"slices"
 	"strconv"
 	"time"
 
@@ -23,11 +22,8 @@ import (
 // ManifestName is the file that makes a folder a checkpoint.
 const ManifestName = "manifest.json"
 
-// Format is the version of the manifests of full checkpoints.
-const Format = 1
-
-// formatSketches is that of checkpoints, full or incremental, in which a table counts its rare values in a sketch.
-const formatSketches = 3
+// Format is the version of the manifests that are written. Versions 1 and 2 lack only some members, and are read alike.
+const Format = 3
 
 // manifestMax bounds a manifest; filesMax the shards of one.
 const (
@@ -255,8 +251,8 @@ func DecodeManifest(name string, b []byte) (*Manifest, error) {
 	if err := json.Unmarshal(e.Manifest, m); err != nil {
 		return nil, damaged(name, "%w", err)
 	}
-	if m.Format < Format || m.Format > formatSketches {
-		return nil, fmt.Errorf("%s: format %d was written by another version of fathom (%s), this one reads formats %d to %d", name, m.Format, m.Program, Format, formatSketches)
+	if m.Format < 1 || m.Format > Format {
+		return nil, fmt.Errorf("%s: format %d was written by another version of fathom (%s), this one reads formats 1 to %d", name, m.Format, m.Program, Format)
 	}
 	if err := m.check(); err != nil {
 		return nil, damaged(name, "%w", err)
@@ -287,21 +283,10 @@ func (m *Manifest) check() error {
 	return cut.Validate()
 }
 
-// leastFormat is the oldest format that can describe the checkpoint, so that earlier versions read it if they can.
-func (m *Manifest) leastFormat() int {
-	switch {
-	case slices.ContainsFunc(m.Schema.Tables, func(t Table) bool { return t.Sketch > 0 }):
-		return formatSketches
-	case m.Incremental():
-		return formatIncremental
-	}
-	return Format
-}
-
 // Commit writes the manifest, which makes the checkpoint exist. All its files
 // must be there already.
 func Commit(ctx context.Context, b Bucket, m *Manifest) error {
-	m.Format = m.leastFormat()
+	m.Format = Format
 	text, err := m.encode()
 	if err != nil {
 		return err

@@ -234,13 +234,23 @@ func TestMissingFilesAreNamed(t *testing.T) {
 	}
 }
 
-// Earlier versions must refuse a checkpoint with a sketch, and go on reading the others.
-func TestOnlySketchesRaiseTheFormat(t *testing.T) {
+func TestManifestsOfEarlierFormatsAreRead(t *testing.T) {
+	m := commit(t, directory(t.TempDir()), 1)
+	for format, readable := range map[int]bool{0: false, 1: true, 2: true, Format: true, Format + 1: false} {
+		m.Format = format
+		text, err := m.encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := DecodeManifest(ManifestName, text); (err == nil) != readable {
+			t.Errorf("format %d: %v", format, err)
+		}
+	}
+}
+
+func TestASketchIsPartOfTheStoredSchema(t *testing.T) {
 	b := directory(t.TempDir())
 	m := commit(t, b, 1)
-	if m.Format != Format {
-		t.Errorf("a checkpoint with exact counts has format %d", m.Format)
-	}
 	exact := Schema{Tables: []Table{{Name: "user"}}}
 	m.Step, m.Schema = 2, Schema{Tables: []Table{{Name: "user", Sketch: 4}}}
 	if err := Commit(t.Context(), b, m); err != nil {
@@ -250,7 +260,7 @@ func TestOnlySketchesRaiseTheFormat(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if read.Format != formatSketches || len(Differences(read.Schema, exact)) != 1 {
+	if read.Format != Format || len(Differences(read.Schema, exact)) != 1 {
 		t.Errorf("a checkpoint with a sketch has format %d, and these differences: %v", read.Format, Differences(read.Schema, exact))
 	}
 }

@@ -100,22 +100,3 @@ func TestAVolumeWithoutLocksIsUsedWithAWarning(t *testing.T) {
 		t.Errorf("the log is %q", logged.String())
 	}
 }
-
-// Releases up to 0.7 lock only the directory, and may share a store with this one.
-func TestAnUpdateWaitsForTheLockOfOldReleases(t *testing.T) {
-	dir := t.TempDir()
-	old, err := os.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer old.Close()
-	if err := syscall.Flock(int(old.Fd()), syscall.LOCK_EX); err != nil {
-		t.Fatal(err)
-	}
-	impatient, cancel := context.WithCancel(t.Context())
-	cancel()
-	err = Update(impatient, dir, "file", func(func([]byte) error) error { return nil })
-	if err == nil || !strings.Contains(err.Error(), "keeps "+dir+" locked") {
-		t.Errorf("an update while an old release holds the lock: %v", err)
-	}
-}
