@@ -98,7 +98,7 @@ func TestAddedSparsePushesAreThoseOfOneWorker(t *testing.T) {
 			counts[i] = 1 + uint32(id.More)
 			grads[i*width] = gradient(i)
 		}
-		id.Factor, id.Sparse = 1, true
+		id.Factor = 1
 		b := wire.NewPush(id)
 		b.Rows(0, width, keys, counts, grads)
 		return b.Chunks()
@@ -130,7 +130,7 @@ func sparsePush(r *rand.Rand, lane int) [][]byte {
 		counts = append(counts, 1)
 		grads = append(grads, row...)
 	}
-	b := wire.NewPush(wire.PushID{Step: 1, Lane: uint16(lane), Factor: 1, Sparse: true})
+	b := wire.NewPush(wire.PushID{Step: 1, Lane: uint16(lane), Factor: 1})
 	b.Rows(0, width, keys, counts, grads)
 	b.Dense(0, []float32{r.Float32(), 1e8 * r.Float32()})
 	return b.Chunks()

@@ -21,12 +21,11 @@ func (s *Schema) mayRound(id wire.PushID) bool {
 	return s.RoundRows && id.Lane == 0 && 1+int(id.More) == s.Lanes
 }
 
-// sameChunks reports whether two chunks of a push have the same effect.
+// sameChunks reports whether two chunks of a push have the same effect. Their bytes may still differ: a leader may have logged
+// one rounded, and a stored log may have gradients of zero that a worker now leaves out.
 func (m *model) sameChunks(a, b *chunk) bool {
-	if bytes.Equal(a.cmd, b.cmd) {
-		return true
-	}
-	return m.schema.mayRound(a.push.ID) && bytes.Equal(a.push.Rounded(m.schema.roundsTable), b.push.Rounded(m.schema.roundsTable))
+	rounds := func(table uint16) bool { return m.schema.mayRound(a.push.ID) && m.schema.roundsTable(table) }
+	return bytes.Equal(a.cmd, b.cmd) || bytes.Equal(a.push.Rounded(rounds), b.push.Rounded(rounds))
 }
 
 // Shorten returns commands with the effect of the given ones, for the log.

@@ -1,12 +1,14 @@
 package fsm
 
 import (
+	"bytes"
 	"runtime"
 	"slices"
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/ps/table"
+	"github.com/fathom-train/fathom/ps/wire"
 )
 
 // weightsAfter applies the commands of four steps, and returns all weights.
@@ -75,5 +77,26 @@ func TestTablesSideBySideKeepTheirBits(t *testing.T) {
 	}
 	if n := len(state.model.merges); n != 4 {
 		t.Errorf("%d of 4 threads have updated the tables and tensors", n)
+	}
+}
+
+// A killed run's log may hold a lane with its gradients of zero, or with the flag of a sparse push. The worker that goes on sends
+// that lane again, in other bytes.
+func TestALaneOfAStoredLogIsRecognizedInItsShorterForm(t *testing.T) {
+	t.Parallel()
+	const envelope, flagByte = 16, 31
+	id := wire.PushID{Factor: 1, Run: run, Phase: 1, Step: 1}
+	filled := one(id, rows(0, slices.Repeat([]float32{1.5}, 10), 8, 9))
+	short := one(id, rows(0, make([]float32, 10), 8, 9))
+	withZeros := bytes.ReplaceAll(filled[envelope:], []byte{0, 0, 0xc0, 0x3f}, make([]byte, 4))
+	flagged := slices.Clone(short[envelope:])
+	flagged[flagByte] |= 0x80
+	for name, body := range map[string][]byte{"with zeros": withZeros, "flagged": flagged} {
+		s := configured(t, example(2, 1))
+		defer s.Close()
+		got := []Status{s.Apply(2, sound(uint8(wire.KindPush), body)).Status, s.Apply(3, short).Status, s.Apply(4, filled).Status}
+		if want := []Status{Accepted, Duplicate, Mismatch}; !slices.Equal(got, want) {
+			t.Errorf("%s: the statuses are %v, want %v", name, got, want)
+		}
 	}
 }

@@ -162,9 +162,6 @@ func (b *PushBuilder) begin() {
 // header writes the header of a chunk, but for what is known at its end.
 func (b *PushBuilder) header(chunk int) {
 	b.inTop, b.saved = 0, 0
-	if b.id.Sparse {
-		b.inTop = sparseFlag
-	}
 	var header [envelopeSize + pushHeaderSize]byte
 	h := header[envelopeSize:]
 	le.PutUint64(h, b.id.Run)

@@ -22,8 +22,8 @@
 //	             table or tensor u16 | width u32 | count u32 | offset u32 | data
 //	rows data:   count keys u64 | count counts u32, padded | count*width f32, padded
 //	sparse data: count keys u64 | count counts u32, padded | a bit for each key, padded |
-//	             the gradients of the keys whose bit is set, padded; offset is their number,
-//	             and the top bit of sections is set in all chunks of such a push
+//	             the gradients of the keys whose bit is set, padded; offset is their number.
+//	             The top bit of sections is ignored
 //	dense data:  count f32 (elements offset..offset+count), padded; in bfloat16
 //	             these and the gradients of rows are the words of kernel.PackBF16
 //

@@ -18,7 +18,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(uint8(KindConfigure), AppendConfigure(nil, []byte("schema")))
 	f.Add(uint8(KindReduce), AppendReduce(nil, Reduce{Run: 1, Step: 2, Round: 3, Totals: []float64{0, 0.5}}))
 	f.Add(uint8(KindPush), examplePush().Chunks()[0])
-	f.Add(uint8(KindPush), mostlyZero(true, 9, 5, 3).Chunks()[0])
+	f.Add(uint8(KindPush), mostlyZero(0, 9, 5, 3).Chunks()[0])
 	f.Add(uint8(kindPullRequest), exampleRequest().Append(nil))
 	reply, _ := NewPullReply(nil, 1, 2)
 	f.Add(uint8(kindPullReply), reply)

@@ -26,8 +26,6 @@ type PushID struct {
 	// Attempt tells apart computations of one lane that give different gradients:
 	// in mode async, where it is not 0.
 	Attempt uint32
-	// Sparse leaves out the gradients of rows that are zero (sparse.go). Servers up to 7562e1b0 refuse such a push.
-	Sparse bool
 }
 
 // PhaseRelayed is the phase of pushes of which only one has the dense gradients, as the sum of all lanes. A shard refuses
@@ -122,7 +120,6 @@ func ParsePush(cmd []byte, p *Push) error {
 		Phase: le.Uint32(body[16:]), Lane: le.Uint16(body[20:]), More: le.Uint16(body[26:]),
 		Factor: math.Float32frombits(le.Uint32(body[32:])), Attempt: le.Uint32(body[36:]),
 	}
-	p.ID.Sparse = le.Uint32(body[28:])&sparseFlag != 0
 	if !(p.ID.Factor > 0 && p.ID.Factor <= 1) {
 		return fmt.Errorf("%w: learning-rate factor %v of a push, not in (0, 1]", ErrMalformed, p.ID.Factor)
 	}
@@ -177,7 +174,7 @@ func (p *Push) section(b []byte) ([]byte, error) {
 		}
 		return p.rows(b, id, int(width), n, n, kind == sectionRowsBF16)
 	case sectionSparse, sectionSparseBF16:
-		if width == 0 || offset >= count || !p.ID.Sparse || p.rowFloats()+n*int(width) > MaxChunk/4 {
+		if width == 0 || offset >= count || p.rowFloats()+n*int(width) > MaxChunk/4 {
 			return nil, fmt.Errorf("%d sparse rows of width %d with %d gradients", n, width, offset)
 		}
 		return p.rows(b, id, int(width), n, int(offset), kind == sectionSparseBF16)

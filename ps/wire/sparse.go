@@ -11,11 +11,11 @@ import (
 	"github.com/fathom-train/fathom/compute/kernel"
 )
 
-// A value that waits for its row has a gradient of zero, and in long-tailed data such values are most keys of a push. A push
-// with PushID.Sparse leaves these gradients out, and has a bit for each key that says whether its gradient is there. It is cut
+// A value that waits for its row has a gradient of zero, and in long-tailed data such values are most keys of a push. Where that is
+// shorter, a section leaves these gradients out, and has a bit for each key that says whether its gradient is there. A push is cut
 // into the chunks that it would have with them, so a parsed chunk is no larger than any other.
 
-// sparseFlag is the bit in a push's number of sections that stands for PushID.Sparse.
+// sparseFlag is a bit that some stored Raft logs have in a push's number of sections. It is ignored.
 const sparseFlag = 1 << 31
 
 // Gradients yields the gradients that the section has, each with the place of its key.
@@ -151,10 +151,7 @@ func (b *PushBuilder) appendRows(s RowSection, rounded bool) {
 	if rounded { // a tiny gradient becomes zero, and rounding twice must give the same bytes
 		s.Grads = r.round(s.Grads)
 	}
-	sparse := false
-	if b.id.Sparse {
-		s, sparse = r.withoutZeros(s)
-	}
+	s, sparse := r.withoutZeros(s)
 	kind := uint16(sectionSparse)
 	marked := len(s.Grads) / s.Width
 	if !sparse {

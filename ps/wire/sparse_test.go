@@ -14,8 +14,9 @@ import (
 )
 
 // mostlyZero returns a push in which every so many rows have a gradient. Some of those are -0, and some vanish in bfloat16.
-func mostlyZero(sparse bool, rows, width, every int) *PushBuilder {
-	keys, counts, grads := make([]shard.Key, rows), make([]uint32, rows), make([]float32, rows*width)
+// The other numbers are zero, or else the filler.
+func mostlyZero(filler float32, rows, width, every int) *PushBuilder {
+	keys, counts, grads := make([]shard.Key, rows), make([]uint32, rows), slices.Repeat([]float32{filler}, rows*width)
 	for i := range keys {
 		keys[i] = shard.Key(i)
 		counts[i] = uint32(i % 3)
@@ -23,11 +24,22 @@ func mostlyZero(sparse bool, rows, width, every int) *PushBuilder {
 			grads[i*width+i%width] = []float32{float32(i), float32(math.Copysign(0, -1)), 1e-45}[i/every%3]
 		}
 	}
-	b := NewPush(PushID{Factor: 1, Sparse: sparse})
+	b := NewPush(PushID{Factor: 1})
 	b.Rows(0, width, keys, counts, grads)
 	b.Rows(1, width, keys, counts, grads)
 	b.Dense(0, []float32{1, 2, 3})
 	return b
+}
+
+// withAllZeros returns the chunks of mostlyZero with no gradient left out, as stored logs have them.
+func withAllZeros(rows, width, every int) (chunks [][]byte) {
+	const filler = -0.1234567
+	for _, chunk := range mostlyZero(filler, rows, width, every).Chunks() {
+		chunks = append(chunks, resealed(chunk, KindPush, func(b []byte) {
+			copy(b, bytes.ReplaceAll(b, bytesOf([]float32{filler}), make([]byte, 4)))
+		}))
+	}
+	return chunks
 }
 
 func parsed(t rapid.TB, cmd []byte) *Push {
@@ -48,13 +60,13 @@ func TestSparsePushHasTheSameGradients(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rows, width := rapid.SampledFrom([]int{1, 2, 63, 64, 65, 5000}).Draw(t, "rows"), rapid.IntRange(1, 17).Draw(t, "width")
 		every := rapid.SampledFrom([]int{1, 2, 5, 10_000}).Draw(t, "every")
-		whole, sparse := mostlyZero(false, rows, width, every).Chunks(), mostlyZero(true, rows, width, every).Chunks()
+		whole, sparse := withAllZeros(rows, width, every), mostlyZero(0, rows, width, every).Chunks()
 		if len(sparse) != len(whole) {
 			t.Fatalf("%d chunks, want %d", len(sparse), len(whole))
 		}
 		for i := range whole {
 			want, got := parsed(t, whole[i]), parsed(t, sparse[i])
-			if !got.ID.Sparse || len(sparse[i]) > len(whole[i]) || !slices.EqualFunc(got.Rows, want.Rows, sameRows) {
+			if len(sparse[i]) > len(whole[i]) || !slices.EqualFunc(got.Rows, want.Rows, sameRows) {
 				t.Fatalf("chunk %d differs, or has %d bytes instead of %d", i, len(sparse[i]), len(whole[i]))
 			}
 			rounded := got.Rounded(all)
@@ -68,7 +80,7 @@ func TestSparsePushHasTheSameGradients(t *testing.T) {
 			}
 		}
 	})
-	if n := len(mostlyZero(true, 1000, 17, 10_000).Chunks()[0]); n > 2*1000*13 {
+	if n := len(mostlyZero(0, 1000, 17, 10_000).Chunks()[0]); n > 2*1000*13 {
 		t.Errorf("2,000 keys without gradients take %d bytes", n)
 	}
 }
