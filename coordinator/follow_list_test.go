@@ -13,6 +13,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/coordinator/store/storetest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 )
@@ -20,7 +21,7 @@ import (
 // fresh starts a cluster with an empty store, whose worker finds data with the given digest. stop ends all of it.
 func (c *cluster) fresh(cfg Config, digest string) (ctl *control.Control, stop func()) {
 	first := len(c.stops)
-	c.memory = store.NewMemory()
+	c.memory = storetest.NewMemory()
 	cfg.Node, cfg.Store, cfg.Logger = "c0", c.memory.Open(), c.log
 	c.coordinatorOf(cfg)
 	c.servers("c0")

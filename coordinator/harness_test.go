@@ -24,6 +24,7 @@ import (
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/coordinator/store/storetest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/job"
@@ -35,7 +36,7 @@ import (
 // real client sessions over simulated state.
 type cluster struct {
 	t      *testing.T
-	memory *store.Memory
+	memory *storetest.Memory
 	log    *slog.Logger
 	model  simModel
 	hosts  map[string]string // of servers; set before they start
@@ -58,7 +59,7 @@ func (c *cluster) stopAtEnd(stop func()) func() {
 func inBubble(t *testing.T, f func(t *testing.T, c *cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{t: t, memory: store.NewMemory(), listeners: map[string]*bufconn.Listener{}, log: slog.New(slog.DiscardHandler)}
+		c := &cluster{t: t, memory: storetest.NewMemory(), listeners: map[string]*bufconn.Listener{}, log: slog.New(slog.DiscardHandler)}
 		c.model.versions = map[uint32]uint64{}
 		c.model.down, c.model.leads = map[string]bool{}, map[uint32]string{}
 		c.model.lanes = map[[2]uint64]bool{}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/coordinator/store/storetest"
 )
 
 // Every leader of one store tells the servers the same identity, and a store
@@ -32,7 +33,7 @@ func TestTheStoreHasAnIdentity(t *testing.T) {
 			}
 			return identities
 		}
-		first, second := store.NewMemory(), store.NewMemory()
+		first, second := storetest.NewMemory(), storetest.NewMemory()
 		a := told(first.Open(), "c0", "c1")
 		b := told(second.Open(), "c2")
 		if len(a) != 1 || len(b) != 1 || a[""] || b[""] {

@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/coordinator/store/storetest"
 	"github.com/fathom-train/fathom/proto"
 )
 
 func TestTheNextLeaderFindsTheNewestIndexes(t *testing.T) {
-	ctx, kept := t.Context(), store.NewMemory().Open()
+	ctx, kept := t.Context(), storetest.NewMemory().Open()
 	defer kept.Close()
 	s, err := New(Config{Node: "c", Listen: "127.0.0.1:0", Store: kept})
 	if err != nil {

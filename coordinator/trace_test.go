@@ -21,6 +21,7 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/internal/tracetest"
 	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/coordinator/store/storetest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/job"
@@ -30,7 +31,7 @@ import (
 // says. The output has every write to the store, every stage, and every change of the worker's order or of the checkpoint that is ordered.
 func TestTraces(t *testing.T) {
 	tracetest.Each(t, "testdata/traces", func(t *testing.T, script *tracetest.Script) {
-		c := &tracedCluster{t: t, script: script, store: store.NewMemory().Open(), data: map[string]*proto.DataReport{}}
+		c := &tracedCluster{t: t, script: script, store: storetest.NewMemory().Open(), data: map[string]*proto.DataReport{}}
 		defer c.store.Close()
 		c.records = tracetest.Records{Script: script, Prefix: "fathom/", Hidden: untraced, JSON: c.recordAsJSON}
 		c.stages = map[uint64]stage{}

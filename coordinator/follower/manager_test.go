@@ -16,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/coordinator/store/storetest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -47,7 +48,7 @@ func (w *world) must(err error) {
 
 func inWorld(t *testing.T, test func(*testing.T, *world)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, store: store.NewMemory().Open(), dir: t.TempDir()}
+		w := &world{t: t, store: storetest.NewMemory().Open(), dir: t.TempDir()}
 		defer w.store.Close()
 		var err error
 		w.rights, err = w.store.Campaign(t.Context(), "c/leader", store.Candidate{Node: "c"})

@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/internal/tracetest"
 	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/coordinator/store/storetest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 )
@@ -276,7 +277,7 @@ func (w *tracedWorld) newCluster([]string) {
 	if w.etcd != nil {
 		w.close()
 	}
-	w.etcd = store.NewMemory().Open()
+	w.etcd = storetest.NewMemory().Open()
 	w.identity += "i"
 	w.jobs = nil
 	w.etcdRecords = tracetest.Records{Script: w.script, Prefix: "c/follow/", Hidden: []string{"text", "sets", "size", "table", "accepts", "adopted", "number", "state_hash"}}

@@ -68,7 +68,7 @@ func (s *etcdStore) Get(ctx context.Context, key string) (Entry, error) {
 	if len(r.Kvs) == 0 {
 		return Entry{}, ErrNotFound
 	}
-	return Entry{Key: key, Value: r.Kvs[0].Value, Revision: r.Kvs[0].ModRevision}, nil
+	return Entry{Key: key, Value: r.Kvs[0].Value}, nil
 }
 
 // rangePage bounds one answer: values may be near ValueBytesMax.
@@ -83,7 +83,7 @@ func (s *etcdStore) Range(ctx context.Context, prefix string) ([]Entry, error) {
 			return nil, fmt.Errorf("range %s: %w", prefix, err)
 		}
 		for _, kv := range r.Kvs {
-			all = append(all, Entry{Key: string(kv.Key), Value: kv.Value, Revision: kv.ModRevision})
+			all = append(all, Entry{Key: string(kv.Key), Value: kv.Value})
 		}
 		if !r.More {
 			return all, nil
@@ -257,7 +257,7 @@ func (l *etcdLeadership) waitDeleted(ctx context.Context, key string, revision i
 }
 
 func (l *etcdLeadership) Write(ctx context.Context, ops ...Op) error {
-	if err := checkOps(ops); err != nil {
+	if err := CheckOps(ops); err != nil {
 		return err
 	}
 	fence := clientv3.Compare(clientv3.CreateRevision(l.key), "=", l.revision)
@@ -267,19 +267,13 @@ func (l *etcdLeadership) Write(ctx context.Context, ops ...Op) error {
 	conditions := []clientv3.Cmp{fence}
 	puts := []clientv3.Op{clientv3.OpPut(l.key, "", clientv3.WithIgnoreValue(), clientv3.WithIgnoreLease())}
 	for _, op := range ops {
-		switch op.kind {
-		case opCreate:
-			conditions = append(conditions, clientv3.Compare(clientv3.CreateRevision(op.key), "=", 0))
-		case opCAS:
-			conditions = append(conditions, clientv3.Compare(clientv3.ModRevision(op.key), "=", op.revision))
-		}
-		switch op.kind {
-		case opDelete:
-			puts = append(puts, clientv3.OpDelete(op.key))
-		case opDeleteAll:
-			puts = append(puts, clientv3.OpDelete(op.key, clientv3.WithPrefix()))
+		switch op.Kind {
+		case OpDelete:
+			puts = append(puts, clientv3.OpDelete(op.Key))
+		case OpDeleteAll:
+			puts = append(puts, clientv3.OpDelete(op.Key, clientv3.WithPrefix()))
 		default:
-			puts = append(puts, clientv3.OpPut(op.key, string(op.value)))
+			puts = append(puts, clientv3.OpPut(op.Key, string(op.Value)))
 		}
 	}
 	var r *clientv3.TxnResponse
@@ -294,16 +288,14 @@ func (l *etcdLeadership) Write(ctx context.Context, ops ...Op) error {
 	}
 	if err != nil {
 		l.version = 0
-		return fmt.Errorf("write %s: %w", ops[0].key, err)
+		return fmt.Errorf("write %s: %w", ops[0].Key, err)
 	}
 	if !r.Succeeded {
 		mine := r.Responses[0].GetResponseRange().Kvs
 		if len(mine) == 0 || mine[0].CreateRevision != l.revision {
 			return ErrFenced
 		}
-		if version == 0 || mine[0].Version == version { // else another copy has come first
-			return ErrConflict
-		}
+		// Only the version differs, so another copy of this write has come first.
 	}
 	if version > 0 {
 		l.version++

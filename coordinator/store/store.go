@@ -1,6 +1,6 @@
 // Package store owns the coordinator's durable state: one small key-value
-// contract with two twins, etcd and memory, and the election of the one
-// coordinator that may write. It is the only package that knows etcd.
+// contract on etcd, and the election of the one coordinator that may write. It
+// is the only package that knows etcd. Package storetest has a store in memory.
 //
 // There is no unfenced write. Reading is open to everyone; writing needs a
 // Leadership, and every write is one transaction that holds only while the
@@ -21,20 +21,15 @@ var (
 	ErrNotFound = errors.New("key not found")
 	// ErrFenced says that the writer is no longer the leader; nothing was written.
 	ErrFenced = errors.New("no longer the leader")
-	// ErrConflict says that the condition of a Create or CAS did not hold;
-	// nothing was written.
-	ErrConflict = errors.New("key was changed by another writer")
 	// ErrTooLarge says that a write is above the limits of what a store accepts;
 	// nothing was written, and the leadership stays.
 	ErrTooLarge = errors.New("too large for the store")
 	// ErrNoLeader says that nobody leads at the moment.
 	ErrNoLeader = errors.New("no leader")
-	// ErrClosed says that the store was closed.
-	ErrClosed = errors.New("store is closed")
 )
 
 // Limits of what a store accepts, below those of etcd (1.5 MiB and 128
-// operations for one request) so that both twins refuse the same writes.
+// operations for one request) so that all stores refuse the same writes.
 const (
 	// ValueBytesMax bounds the values of one transaction together.
 	ValueBytesMax = 1400 << 10
@@ -42,15 +37,13 @@ const (
 	OpsMax = 100
 )
 
-// Entry is one key with its value. Revision grows with every write of the key
-// and is what CAS compares; it is never 0.
+// Entry is one key with its value.
 type Entry struct {
-	Key      string
-	Value    []byte
-	Revision int64
+	Key   string
+	Value []byte
 }
 
-// Store is the contract of both twins.
+// Store is the coordinator's view of etcd.
 type Store interface {
 	// Get returns one entry or ErrNotFound. The read is linearizable.
 	Get(ctx context.Context, key string) (Entry, error)
@@ -81,8 +74,8 @@ type Leadership interface {
 	// it may still hold then, but must no longer be acted upon.
 	Done() <-chan struct{}
 	// Write applies all operations or none, and only while the leadership
-	// holds: otherwise ErrFenced. A failed condition is ErrConflict, a write above
-	// the limits ErrTooLarge. After any other error it may or may not have happened.
+	// holds: otherwise ErrFenced. A write above the limits is ErrTooLarge.
+	// After any other error it may or may not have happened.
 	Write(ctx context.Context, ops ...Op) error
 	// Resign ends the leadership, so that the next candidate need not wait.
 	Resign(ctx context.Context) error
@@ -90,45 +83,36 @@ type Leadership interface {
 
 // Op is one operation of a write.
 type Op struct {
-	kind     opKind
-	key      string
-	value    []byte
-	revision int64
+	Kind  OpKind
+	Key   string
+	Value []byte
 }
 
-type opKind int
+// OpKind says which function has made an Op.
+type OpKind int
 
+// The kinds of Put, Delete and DeleteAll.
 const (
-	opPut opKind = iota
-	opCreate
-	opCAS
-	opDelete
-	opDeleteAll
+	OpPut OpKind = iota
+	OpDelete
+	OpDeleteAll
 )
 
 // Put writes a value, whatever was there.
-func Put(key string, value []byte) Op { return Op{kind: opPut, key: key, value: value} }
-
-// Create writes a value if the key does not exist.
-func Create(key string, value []byte) Op { return Op{kind: opCreate, key: key, value: value} }
-
-// CAS writes a value if the key is still at the given revision.
-func CAS(key string, value []byte, revision int64) Op {
-	return Op{kind: opCAS, key: key, value: value, revision: revision}
-}
+func Put(key string, value []byte) Op { return Op{Kind: OpPut, Key: key, Value: value} }
 
 // Delete removes a key; removing an absent one is no error.
-func Delete(key string) Op { return Op{kind: opDelete, key: key} }
+func Delete(key string) Op { return Op{Kind: OpDelete, Key: key} }
 
 // DeleteAll removes every key that begins with prefix. No other operation of the write
 // may be about one of these.
-func DeleteAll(prefix string) Op { return Op{kind: opDeleteAll, key: prefix} }
+func DeleteAll(prefix string) Op { return Op{Kind: OpDeleteAll, Key: prefix} }
 
 // Bytes is what the operation counts of a write's ValueBytesMax.
-func (op Op) Bytes() int { return len(op.key) + len(op.value) }
+func (op Op) Bytes() int { return len(op.Key) + len(op.Value) }
 
-// checkOps refuses what either twin could not store.
-func checkOps(ops []Op) error {
+// CheckOps refuses a write that is empty or above the limits.
+func CheckOps(ops []Op) error {
 	if len(ops) == 0 {
 		return errors.New("a write without operations")
 	}
@@ -137,7 +121,7 @@ func checkOps(ops []Op) error {
 	}
 	size := 0
 	for _, op := range ops {
-		if op.key == "" {
+		if op.Key == "" {
 			return errors.New("a write to the empty key")
 		}
 		size += op.Bytes()

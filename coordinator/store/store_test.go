@@ -13,7 +13,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/goleak"
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/credentials/insecure"
 )
@@ -25,14 +24,6 @@ const testTimeout = 2 * time.Minute
 type twin struct {
 	open   func(t *testing.T) Store
 	expire func(t *testing.T, l Leadership, election string) // ends a leadership from outside
-}
-
-func memoryTwin() twin {
-	m := NewMemory()
-	return twin{
-		open:   func(t *testing.T) Store { return m.Open() },
-		expire: func(t *testing.T, _ Leadership, election string) { m.Expire(election) },
-	}
 }
 
 func etcdTwin(t *testing.T) twin {
@@ -78,19 +69,21 @@ func testContext(t *testing.T) context.Context {
 	return ctx
 }
 
-func TestContractOfTheMemoryTwin(t *testing.T) {
-	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
-	testContract(t, memoryTwin())
-}
-
 func TestContractOfTheEtcdTwin(t *testing.T) {
 	testContract(t, etcdTwin(t))
+}
+
+// CheckContract lets memory_test.go run the contract. It is in another package, because storetest imports this one.
+func CheckContract(t *testing.T, open func() Store, expire func(election string)) {
+	testContract(t, twin{
+		open:   func(*testing.T) Store { return open() },
+		expire: func(_ *testing.T, _ Leadership, election string) { expire(election) },
+	})
 }
 
 func testContract(t *testing.T, tw twin) {
 	for name, f := range map[string]func(*testing.T, twin){
 		"WritesAreReadBack":         testWritesAreReadBack,
-		"ConditionsAreKept":         testConditionsAreKept,
 		"RangeIsOrderedAndWhole":    testRange,
 		"OversizedWritesAreRefused": testLimits,
 		"NextCandidateLeads":        testNextCandidateLeads,
@@ -133,41 +126,18 @@ func testWritesAreReadBack(t *testing.T, tw twin) {
 	if _, err := s.Get(testContext(t), "read/1"); !errors.Is(err, ErrNotFound) {
 		t.Fatalf("get of an absent key: %v, want ErrNotFound", err)
 	}
-	write(t, l, Put("read/1", []byte("one")), Create("read/2", []byte("two")))
+	write(t, l, Put("read/1", []byte("one")), Put("read/2", []byte("two")))
 	write(t, l, Put("read/all/1", nil), Put("read/all/2", nil), Put("read/al", nil))
 	write(t, l, Put("read/1", []byte("uno")), Delete("read/2"), Delete("read/absent"), DeleteAll("read/all/"))
 	if all, err := s.Range(testContext(t), "read/al"); err != nil || len(all) != 1 || all[0].Key != "read/al" {
 		t.Fatalf("after the keys of a prefix were deleted: %v, %v", all, err)
 	}
 	e, err := s.Get(testContext(t), "read/1")
-	if err != nil || string(e.Value) != "uno" || e.Revision == 0 {
+	if err != nil || string(e.Value) != "uno" {
 		t.Fatalf("get: %+v, %v", e, err)
 	}
 	if _, err := s.Get(testContext(t), "read/2"); !errors.Is(err, ErrNotFound) {
 		t.Fatalf("get of a deleted key: %v", err)
-	}
-}
-
-func testConditionsAreKept(t *testing.T, tw twin) {
-	s := tw.open(t)
-	defer closeStore(t, s)
-	ctx := testContext(t)
-	l := lead(t, s, "cas/election", "a")
-	defer l.Resign(ctx)
-	write(t, l, Create("cas/k", []byte("1")))
-	first, _ := s.Get(ctx, "cas/k")
-	if err := l.Write(ctx, Put("cas/other", nil), Create("cas/k", []byte("2"))); !errors.Is(err, ErrConflict) {
-		t.Fatalf("create of an existing key: %v, want ErrConflict", err)
-	}
-	if _, err := s.Get(ctx, "cas/other"); !errors.Is(err, ErrNotFound) {
-		t.Fatal("half of a refused write was applied")
-	}
-	write(t, l, CAS("cas/k", []byte("3"), first.Revision))
-	if err := l.Write(ctx, CAS("cas/k", []byte("4"), first.Revision)); !errors.Is(err, ErrConflict) {
-		t.Fatalf("cas at an old revision: %v, want ErrConflict", err)
-	}
-	if e, _ := s.Get(ctx, "cas/k"); string(e.Value) != "3" {
-		t.Fatalf("value %q, want 3", e.Value)
 	}
 }
 
@@ -312,18 +282,6 @@ func testCampaignEndsWithContext(t *testing.T, tw twin) {
 	if _, err := a.Leader(testContext(t), "cancel"); !errors.Is(err, ErrNoLeader) {
 		t.Fatalf("leader after all left: %v, want ErrNoLeader", err)
 	}
-}
-
-func TestClosedMemoryStoreRefusesAndGivesUpItsLeadership(t *testing.T) {
-	m := NewMemory()
-	s, other := m.Open(), m.Open()
-	l := lead(t, s, "e", "a")
-	closeStore(t, s)
-	<-l.Done()
-	if _, err := s.Get(testContext(t), "k"); !errors.Is(err, ErrClosed) {
-		t.Fatalf("get on a closed store: %v", err)
-	}
-	lead(t, other, "e", "b")
 }
 
 func TestEmbeddedServerKeepsWhatItAcknowledged(t *testing.T) {

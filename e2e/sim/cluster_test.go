@@ -22,6 +22,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/coordinator/store/storetest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/job"
@@ -54,7 +55,7 @@ type cluster struct {
 	wrong   *verdict
 	rng     *rand.Rand // of everything that is not planned
 	net     *network
-	memory  *store.Memory
+	memory  *storetest.Memory
 	log     *slog.Logger
 	scratch string // snapshots and tail files, the only real files
 	calls   *calls
@@ -125,7 +126,7 @@ type process struct {
 
 // newCluster starts every node; stop must be called before the bubble ends.
 func newCluster(wrong *verdict, rng *rand.Rand, scratch string, log *slog.Logger, known *truth, s schedule, before ...func(*cluster)) *cluster {
-	c := &cluster{wrong: wrong, rng: rng, net: newNetwork(rng), memory: store.NewMemory(), log: log, scratch: scratch,
+	c := &cluster{wrong: wrong, rng: rng, net: newNetwork(rng), memory: storetest.NewMemory(), log: log, scratch: scratch,
 		applied: newApplied(wrong), remoteTasks: runRemoteTask, size: cmp.Or(s.size, usual)}
 	c.calls = &calls{rng: rng, truth: known, wrong: wrong, twice: s.twice, late: s.late, lost: s.lost}
 	if s.has("replace") {

@@ -1,30 +1,37 @@
-package store
+// Package storetest has a store.Store in memory, for tests and the simulation.
+package storetest
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/fathom-train/fathom/coordinator/store"
 )
 
-// Memory is the twin of an etcd cluster within one process: what it holds ends
+// ErrClosed says that the store was closed.
+var ErrClosed = errors.New("store is closed")
+
+// Memory stands in for an etcd cluster within one process: what it holds ends
 // with it. Several coordinators share one, each through its own Open.
 type Memory struct {
 	// mu guards everything below.
 	mu        sync.Mutex
-	revision  int64
-	entries   map[string]Entry
+	terms     int64
+	entries   map[string]store.Entry
 	elections map[string][]*memoryLeadership // candidates in order; the first leads
 }
 
 // NewMemory returns an empty memory store.
 func NewMemory() *Memory {
-	return &Memory{entries: map[string]Entry{}, elections: map[string][]*memoryLeadership{}}
+	return &Memory{entries: map[string]store.Entry{}, elections: map[string][]*memoryLeadership{}}
 }
 
 // Open returns a store on this memory, as a client connection would be.
-func (m *Memory) Open() Store { return &memoryStore{memory: m, closed: make(chan struct{})} }
+func (m *Memory) Open() store.Store { return &memoryStore{memory: m, closed: make(chan struct{})} }
 
 // Expire takes the leadership of the named election away from its leader, as a
 // lease that ran out does.
@@ -66,38 +73,38 @@ func (s *memoryStore) open(ctx context.Context) error {
 	}
 }
 
-func (s *memoryStore) Get(ctx context.Context, key string) (Entry, error) {
+func (s *memoryStore) Get(ctx context.Context, key string) (store.Entry, error) {
 	if err := s.open(ctx); err != nil {
-		return Entry{}, err
+		return store.Entry{}, err
 	}
 	s.memory.mu.Lock()
 	defer s.memory.mu.Unlock()
 	e, ok := s.memory.entries[key]
 	if !ok {
-		return Entry{}, ErrNotFound
+		return store.Entry{}, store.ErrNotFound
 	}
 	e.Value = slices.Clone(e.Value)
 	return e, nil
 }
 
-func (s *memoryStore) Range(ctx context.Context, prefix string) ([]Entry, error) {
+func (s *memoryStore) Range(ctx context.Context, prefix string) ([]store.Entry, error) {
 	if err := s.open(ctx); err != nil {
 		return nil, err
 	}
 	s.memory.mu.Lock()
 	defer s.memory.mu.Unlock()
-	var all []Entry
+	var all []store.Entry
 	for key, e := range s.memory.entries {
 		if strings.HasPrefix(key, prefix) {
 			e.Value = slices.Clone(e.Value)
 			all = append(all, e)
 		}
 	}
-	slices.SortFunc(all, func(a, b Entry) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(all, func(a, b store.Entry) int { return strings.Compare(a.Key, b.Key) })
 	return all, nil
 }
 
-func (s *memoryStore) Campaign(ctx context.Context, election string, c Candidate) (Leadership, error) {
+func (s *memoryStore) Campaign(ctx context.Context, election string, c store.Candidate) (store.Leadership, error) {
 	if err := s.open(ctx); err != nil {
 		return nil, err
 	}
@@ -108,8 +115,8 @@ func (s *memoryStore) Campaign(ctx context.Context, election string, c Candidate
 			m.drop(old)
 		}
 	}
-	m.revision++
-	l := &memoryLeadership{memory: m, owner: s, election: election, candidate: c, term: m.revision,
+	m.terms++
+	l := &memoryLeadership{memory: m, owner: s, election: election, candidate: c, term: m.terms,
 		leads: make(chan struct{}), done: make(chan struct{})}
 	m.elections[election] = append(m.elections[election], l)
 	if len(m.elections[election]) == 1 {
@@ -122,7 +129,7 @@ func (s *memoryStore) Campaign(ctx context.Context, election string, c Candidate
 	case <-l.leads:
 		return l, nil
 	case <-l.done:
-		err = ErrFenced
+		err = store.ErrFenced
 	case <-s.closed:
 		err = ErrClosed
 	case <-ctx.Done():
@@ -132,15 +139,15 @@ func (s *memoryStore) Campaign(ctx context.Context, election string, c Candidate
 	return nil, err
 }
 
-func (s *memoryStore) Leader(ctx context.Context, election string) (Candidate, error) {
+func (s *memoryStore) Leader(ctx context.Context, election string) (store.Candidate, error) {
 	if err := s.open(ctx); err != nil {
-		return Candidate{}, err
+		return store.Candidate{}, err
 	}
 	s.memory.mu.Lock()
 	defer s.memory.mu.Unlock()
 	q := s.memory.elections[election]
 	if len(q) == 0 {
-		return Candidate{}, ErrNoLeader
+		return store.Candidate{}, store.ErrNoLeader
 	}
 	return q[0].candidate, nil
 }
@@ -165,7 +172,7 @@ type memoryLeadership struct {
 	memory    *Memory
 	owner     *memoryStore
 	election  string
-	candidate Candidate
+	candidate store.Candidate
 	term      int64
 	leads     chan struct{} // closed when it is its turn
 	done      chan struct{} // closed when it was removed from the queue
@@ -181,8 +188,8 @@ func (l *memoryLeadership) Resign(context.Context) error {
 	return nil
 }
 
-func (l *memoryLeadership) Write(ctx context.Context, ops ...Op) error {
-	if err := checkOps(ops); err != nil {
+func (l *memoryLeadership) Write(ctx context.Context, ops ...store.Op) error {
+	if err := store.CheckOps(ops); err != nil {
 		return err
 	}
 	if err := ctx.Err(); err != nil {
@@ -192,25 +199,17 @@ func (l *memoryLeadership) Write(ctx context.Context, ops ...Op) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if q := m.elections[l.election]; len(q) == 0 || q[0] != l {
-		return ErrFenced
+		return store.ErrFenced
 	}
 	for _, op := range ops {
-		e, exists := m.entries[op.key]
-		if op.kind == opCreate && exists || op.kind == opCAS && e.Revision != op.revision {
-			return ErrConflict
+		switch op.Kind {
+		case store.OpDelete:
+			delete(m.entries, op.Key)
+		case store.OpDeleteAll:
+			maps.DeleteFunc(m.entries, func(key string, _ store.Entry) bool { return strings.HasPrefix(key, op.Key) })
+		case store.OpPut:
+			m.entries[op.Key] = store.Entry{Key: op.Key, Value: slices.Clone(op.Value)}
 		}
-	}
-	m.revision++
-	for _, op := range ops {
-		switch op.kind {
-		case opDelete:
-			delete(m.entries, op.key)
-			continue
-		case opDeleteAll:
-			maps.DeleteFunc(m.entries, func(key string, _ Entry) bool { return strings.HasPrefix(key, op.key) })
-			continue
-		}
-		m.entries[op.key] = Entry{Key: op.key, Value: slices.Clone(op.value), Revision: m.revision}
 	}
 	return nil
 }
