@@ -74,7 +74,7 @@ func (r *run) trainingAt(p *position, step uint64) {
 			s.Scores = append(s.Scores, score)
 		}
 	}
-	p.factor = monitor.JudgeJob(r.job, s.GetSplits(), p.stageScores()).Factor
+	p.factor = monitor.Judge(r.job, s.GetSplits(), p.stageScores()).Factor
 	s.LearningRateFactor, s.Stopped = p.factor, ""
 }
 

@@ -106,7 +106,7 @@ func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
 
 // validated judges the training by a validation, and goes on with it if there are more steps and the monitor does not stop it.
 func (l *leader) validated(r *run, now time.Time, score *proto.Score, more bool) *write {
-	verdict := monitor.JudgeJob(r.job, r.position.status.GetSplits(), append(r.position.stageScores(), score))
+	verdict := monitor.Judge(r.job, r.position.status.GetSplits(), append(r.position.stageScores(), score))
 	score.Best = verdict.Best == score
 	pins := score.Best && r.restoresBest()
 	if pins {

@@ -742,3 +742,6 @@ func (l limitedLeadership) Write(ctx context.Context, ops ...store.Op) error {
 	}
 	return l.Leadership.Write(ctx, ops...)
 }
+
+// Leading reports whether this coordinator leads now.
+func (s *Service) Leading() bool { return s.led.Load() != nil }

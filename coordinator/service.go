@@ -172,9 +172,6 @@ func New(cfg Config) (*Service, error) {
 // Addr is the address listened on.
 func (s *Service) Addr() string { return s.listener.Addr().String() }
 
-// Leading reports whether this coordinator leads now.
-func (s *Service) Leading() bool { return s.led.Load() != nil }
-
 // Run stands for election and serves until ctx ends, then gives the
 // leadership back and returns nil. It is called once.
 func (s *Service) Run(ctx context.Context) error {

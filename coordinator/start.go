@@ -91,7 +91,7 @@ func (l *leader) placeShards(r *run, now time.Time) *write {
 	if short {
 		cluster.Replicas = min(max(replicasOn(pools), cluster.Replicas/2+1), cluster.Replicas)
 	}
-	placed, err := placement.PlaceOver(pools, domains, cluster.Shards, cluster.Replicas)
+	placed, err := placement.Place(pools, domains, cluster.Shards, cluster.Replicas)
 	if err != nil {
 		if !r.reshardingIs(proto.Resharding_STATE_FORMING) && !short { // else the servers of a pool are yet to come back
 			r.fail(true, "%v", err)

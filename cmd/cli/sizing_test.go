@@ -134,7 +134,7 @@ func TestReferenceJobsFitTheirMachines(t *testing.T) {
 		for i := range k.PS {
 			servers = append(servers, fmt.Sprint("ps-", i))
 		}
-		placed, err := placement.Place(map[string][]string{"": servers}, k.Shards, k.Replicas)
+		placed, err := placement.Place(map[string][]string{"": servers}, nil, k.Shards, k.Replicas)
 		if used := slices.Compact(slices.Sorted(slices.Values(slices.Concat(placed...)))); err != nil || len(used) != k.PS || warnings != "" {
 			t.Errorf("%s: %d of %d servers hold shards; %v %s", name, len(used), k.PS, err, warnings)
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
-	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/ps/artifact/artifacttest"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
@@ -26,7 +26,7 @@ func TestStoreIsRolledBackAndLabelled(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := artifact.SetNewest(t.Context(), store, "000004"); err != nil {
+	if err := artifacttest.SetNewest(t.Context(), store, "000004"); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Truncate(filepath.Join(store, "000002", "table-0000.arrow"), 100); err != nil {

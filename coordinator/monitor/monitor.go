@@ -30,13 +30,8 @@ type Verdict struct {
 	Best *proto.Score
 }
 
-// Judge looks at all scores of a job; those of other splits are passed over.
-func Judge(t *job.Train, scores []*proto.Score) Verdict {
-	return judge(t, t.PositiveWeight == 1, scores)
-}
-
-// JudgeJob is Judge that knows whether the predictions are off until they are calibrated.
-func JudgeJob(j *job.Job, splits []*proto.SplitInfo, scores []*proto.Score) Verdict {
+// Judge returns the verdict that a job's validations give. It passes over the scores of other splits.
+func Judge(j *job.Job, splits []*proto.SplitInfo, scores []*proto.Score) Verdict {
 	t := &j.Spec.Train
 	trueOdds := TrueOdds(j, splits)
 	v := judge(t, trueOdds, scores)
@@ -114,7 +109,7 @@ func Resampled(j *job.Job, splits []*proto.SplitInfo) bool {
 	return apart > max(kernel.Ln(ratio), sigmas*math.Sqrt(variance))
 }
 
-// judge is Judge. trueOdds says that the predictions are meant to have the odds of the data.
+// judge applies train.monitor to the scores. trueOdds says that the predictions are meant to have the odds of the data.
 func judge(t *job.Train, trueOdds bool, scores []*proto.Score) Verdict {
 	v := Verdict{Factor: 1}
 	without := 0 // validations in a row without improvement

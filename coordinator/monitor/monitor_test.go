@@ -36,7 +36,7 @@ func TestRatesFallAndTrainingEndsAsInFuxiCTR(t *testing.T) {
 	want := []state{{1, false, 1}, {1, false, 2}, {1, false, 3}, {0.1, false, 3}, {0.1, false, 5}, {0.1, false, 6},
 		{float32(0.1) * float32(0.1), false, 6}, {0.001, true, 6}}
 	for i, w := range want {
-		v := Judge(fuxi(), scores(aucs[:i+1]...))
+		v := judgeByWeight(fuxi(), scores(aucs[:i+1]...))
 		if diff := cmp.Diff(w, state{v.Factor, v.Stop != "", v.Best.GetEpoch()}); diff != "" {
 			t.Errorf("after epoch %d (-want +got):\n%s", i+1, diff)
 		}
@@ -44,7 +44,7 @@ func TestRatesFallAndTrainingEndsAsInFuxiCTR(t *testing.T) {
 }
 
 func TestFactorHasALeastValue(t *testing.T) {
-	v := Judge(fuxi(), scores(.5, .5, .5, .5, .5, .5, .5))
+	v := judgeByWeight(fuxi(), scores(.5, .5, .5, .5, .5, .5, .5))
 	if v.Factor != 0.001 || v.Best.GetEpoch() != 1 {
 		t.Errorf("got %+v", v)
 	}
@@ -53,10 +53,10 @@ func TestFactorHasALeastValue(t *testing.T) {
 func TestImprovementsBelowMinDeltaDoNotCount(t *testing.T) {
 	train := fuxi()
 	train.Monitor.MinDelta = 0.01
-	if v := Judge(train, scores(.5, .505, .509)); v.Stop == "" || v.Best.GetEpoch() != 1 {
+	if v := judgeByWeight(train, scores(.5, .505, .509)); v.Stop == "" || v.Best.GetEpoch() != 1 {
 		t.Errorf("steps below min_delta: %+v", v)
 	}
-	if v := Judge(train, scores(.5, .505, .511)); v.Stop != "" || v.Best.GetEpoch() != 3 {
+	if v := judgeByWeight(train, scores(.5, .505, .511)); v.Stop != "" || v.Best.GetEpoch() != 3 {
 		t.Errorf("their sum is above it: %+v", v)
 	}
 }
@@ -64,10 +64,10 @@ func TestImprovementsBelowMinDeltaDoNotCount(t *testing.T) {
 func TestFirstEpochsMayStandStill(t *testing.T) {
 	train := fuxi()
 	train.Monitor.MinEpochs = 3
-	if v := Judge(train, scores(.5, .5, .5)); v.Stop != "" || v.Factor != 1 {
+	if v := judgeByWeight(train, scores(.5, .5, .5)); v.Stop != "" || v.Factor != 1 {
 		t.Errorf("before min_epochs: %+v", v)
 	}
-	if v := Judge(train, scores(.5, .5, .5, .5, .5)); v.Stop == "" {
+	if v := judgeByWeight(train, scores(.5, .5, .5, .5, .5)); v.Stop == "" {
 		t.Errorf("behind min_epochs: %+v", v)
 	}
 }
@@ -79,7 +79,7 @@ func TestMonitors(t *testing.T) {
 	for metric, best := range map[string]uint64{job.MetricAUC: 2, job.MetricLogLoss: 1, job.MetricAUCLogLoss: 1, job.MetricGAUC: 1, "recall": 1} {
 		train := fuxi()
 		train.Monitor.Metric = metric
-		if v := Judge(train, all); v.Best.GetEpoch() != best {
+		if v := judgeByWeight(train, all); v.Best.GetEpoch() != best {
 			t.Errorf("%s: epoch %d is the best, want %d", metric, v.Best.GetEpoch(), best)
 		}
 	}
@@ -87,10 +87,10 @@ func TestMonitors(t *testing.T) {
 
 func TestOnlyValidationsCount(t *testing.T) {
 	all := append(scores(.6), &proto.Score{Split: "test", Epoch: 2, Auc: .9})
-	if v := Judge(fuxi(), all); v.Best.GetAuc() != .6 {
+	if v := judgeByWeight(fuxi(), all); v.Best.GetAuc() != .6 {
 		t.Errorf("best %v", v.Best)
 	}
-	if v := Judge(fuxi(), nil); v.Best != nil || v.Factor != 1 || v.Stop != "" {
+	if v := judgeByWeight(fuxi(), nil); v.Best != nil || v.Factor != 1 || v.Stop != "" {
 		t.Errorf("no scores: %+v", v)
 	}
 }
@@ -102,7 +102,7 @@ func TestVerdictsFollowFromOneAnother(t *testing.T) {
 		train.Plateau.Patience = rapid.IntRange(1, 4).Draw(t, "patience")
 		factor, best := float32(1), math.Inf(-1)
 		for i, auc := range aucs {
-			v := Judge(train, scores(aucs[:i+1]...))
+			v := judgeByWeight(train, scores(aucs[:i+1]...))
 			best = max(best, auc)
 			if v.Factor > factor || v.Factor <= 0 {
 				t.Fatalf("factor %v behind %v", v.Factor, factor)
@@ -122,8 +122,8 @@ func TestAModelWorseThanAConstantIsNotTheBest(t *testing.T) {
 	}
 	train := fuxi()
 	for weight, want := range map[float32]uint64{1: 3, 20: 2} {
-		if train.PositiveWeight = weight; Judge(train, all).Best.GetEpoch() != want {
-			t.Errorf("positive_weight %v: the best is %v, want epoch %d", weight, Judge(train, all).Best, want)
+		if train.PositiveWeight = weight; judgeByWeight(train, all).Best.GetEpoch() != want {
+			t.Errorf("positive_weight %v: the best is %v, want epoch %d", weight, judgeByWeight(train, all).Best, want)
 		}
 	}
 }
@@ -138,14 +138,18 @@ func TestASettledTrainingEndsAfterOneCoolEpochAndKeepsIt(t *testing.T) {
 		stopped bool
 	}{{0.56, 1, false}, {0.52, 1, false}, {0.50, 1, false}, {0.496, coolFactor, false}, {0.4959, coolFactor, true}} {
 		all = append(all, &proto.Score{Split: "valid", Epoch: uint64(i + 1), LogLoss: want.loss, MeanLabel: 0.5})
-		if v := JudgeJob(j, nil, all); v.Factor != want.factor || (v.Stop != "") != want.stopped || v.Best != all[i] {
+		if v := Judge(j, nil, all); v.Factor != want.factor || (v.Stop != "") != want.stopped || v.Best != all[i] {
 			t.Errorf("after epoch %d, the verdict is %+v", i+1, v)
 		}
 	}
 	for i, s := range all {
 		s.LogLoss = 0.5 - 0.0015*float64(i)
 	}
-	if v := JudgeJob(j, nil, all); v.Factor != 1 || v.Stop != "" {
+	if v := Judge(j, nil, all); v.Factor != 1 || v.Stop != "" {
 		t.Errorf("small gains that go on add up, but the verdict is %+v", v)
 	}
+}
+
+func judgeByWeight(t *job.Train, scores []*proto.Score) Verdict {
+	return judge(t, t.PositiveWeight == 1, scores)
 }

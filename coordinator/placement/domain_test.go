@@ -77,7 +77,7 @@ func drawPlaced(t *rapid.T) *world {
 	}
 	w.n = rapid.IntRange(1, min(most, 5)).Draw(t, "replicas")
 	domains, shards := drawDomains(t, w.nodes), rapid.IntRange(1, 12).Draw(t, "shards")
-	placed, err := PlaceOver(pools, domains, shards, w.n)
+	placed, err := Place(pools, domains, shards, w.n)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,14 +149,14 @@ func TestNodesTakeTurnsWhenDomainsDoNotMatter(t *testing.T) {
 			names, own[name], same[name] = append(names, name), Domain{Host: name, Zone: "a"}, Domain{Host: "h"}
 		}
 		replicas, shards := rapid.IntRange(1, len(names)).Draw(t, "replicas"), rapid.IntRange(1, 20).Draw(t, "shards")
-		want, _ := Place(one(names...), shards, replicas)
+		want, _ := Place(one(names...), nil, shards, replicas)
 		for turn := range shards * replicas {
 			if s, name := turn/replicas, names[turn%len(names)]; !slices.Contains(want[s], name) {
 				t.Fatalf("shard %d is on %v, and it was the turn of %s", s, want[s], name)
 			}
 		}
 		for _, domains := range []map[string]Domain{own, same} {
-			got, _ := PlaceOver(one(names...), domains, shards, replicas)
+			got, _ := Place(one(names...), domains, shards, replicas)
 			if d := cmp.Diff(want, got); d != "" {
 				t.Fatal(d)
 			}

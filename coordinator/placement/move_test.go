@@ -24,7 +24,7 @@ func drawWorld(t *rapid.T) *world {
 		names = append(names, name)
 		w.nodes = append(w.nodes, Node{Name: name, Usable: true})
 	}
-	placed, err := Place(one(names[:rapid.IntRange(w.n, len(names)).Draw(t, "first")]...), rapid.IntRange(1, 9).Draw(t, "shards"), w.n)
+	placed, err := Place(one(names[:rapid.IntRange(w.n, len(names)).Draw(t, "first")]...), nil, rapid.IntRange(1, 9).Draw(t, "shards"), w.n)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,7 +186,7 @@ func TestShardsStayInTheirPoolOrLeaveItWhole(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		pools, poolOf := drawPools(t, 5)
 		w := &world{n: rapid.IntRange(1, 3).Draw(t, "replicas")}
-		placed, err := Place(pools, rapid.IntRange(1, 9).Draw(t, "shards"), w.n)
+		placed, err := Place(pools, nil, rapid.IntRange(1, 9).Draw(t, "shards"), w.n)
 		if err != nil {
 			t.Skip("no pool is large enough")
 		}

@@ -23,14 +23,11 @@ var ErrNotEnoughNodes = errors.New("not enough parameter servers")
 // the same number of firsts as far as the replicas allow. The answer depends only
 // on the set of names: nodes that leave and come back, in any order, are placed
 // as before.
-func Place(pools map[string][]string, shards, replicas int) ([][]string, error) {
-	return PlaceOver(pools, nil, shards, replicas)
-}
-
-// PlaceOver is Place for nodes of which some have a known domain. It spreads every shard
+//
+// domains has the host and the zone of the nodes for which they are known. Place spreads every shard
 // over as many zones, and then hosts, as its pool has. Even loads come second: the only
 // node of a zone may get a replica of every shard.
-func PlaceOver(pools map[string][]string, domains map[string]Domain, shards, replicas int) ([][]string, error) {
+func Place(pools map[string][]string, domains map[string]Domain, shards, replicas int) ([][]string, error) {
 	if shards < 1 || replicas < 1 {
 		return nil, fmt.Errorf("place %d shards of %d replicas: both must be at least 1", shards, replicas)
 	}

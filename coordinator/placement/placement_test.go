@@ -15,7 +15,7 @@ import (
 func one(nodes ...string) map[string][]string { return map[string][]string{"": nodes} }
 
 func TestPlaceSpreadsShardsAndLeaders(t *testing.T) {
-	got, err := Place(one("ps-2", "ps-0", "ps-1"), 4, 3)
+	got, err := Place(one("ps-2", "ps-0", "ps-1"), nil, 4, 3)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func TestEveryServerLeadsAsManyShardsAsTheOthers(t *testing.T) {
 	for len(nodes) < 32 {
 		nodes = append(nodes, fmt.Sprint("ps-", len(nodes)))
 		for _, each := range []int{1, 2, 4} {
-			placed, err := Place(one(nodes...), each*len(nodes), 3)
+			placed, err := Place(one(nodes...), nil, each*len(nodes), 3)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -64,20 +64,20 @@ func TestLeadershipsMoveByWayOfAThirdNode(t *testing.T) {
 }
 
 func TestPlaceSaysHowManyNodesAreMissing(t *testing.T) {
-	_, err := Place(one("ps-1"), 2, 3)
+	_, err := Place(one("ps-1"), nil, 2, 3)
 	if !errors.Is(err, ErrNotEnoughNodes) || !strings.Contains(err.Error(), "2 missing (have ps-1)") {
 		t.Fatalf("error %v", err)
 	}
-	if _, err := Place(nil, 2, 1); !errors.Is(err, ErrNotEnoughNodes) || !strings.Contains(err.Error(), "have none") {
+	if _, err := Place(nil, nil, 2, 1); !errors.Is(err, ErrNotEnoughNodes) || !strings.Contains(err.Error(), "have none") {
 		t.Fatalf("error %v", err)
 	}
-	if _, err := Place(one("a"), 0, 1); err == nil {
+	if _, err := Place(one("a"), nil, 0, 1); err == nil {
 		t.Fatal("no shards were placed without an error")
 	}
 }
 
 func TestPlaceSaysThatNoPoolHasEnough(t *testing.T) {
-	_, err := Place(map[string][]string{"": {"ps-0"}, "big": {"ps-1", "ps-2"}}, 2, 3)
+	_, err := Place(map[string][]string{"": {"ps-0"}, "big": {"ps-1", "ps-2"}}, nil, 2, 3)
 	if !errors.Is(err, ErrNotEnoughNodes) || !strings.Contains(err.Error(), "need 3 in one pool, 1 missing (have ps-0, ps-1, ps-2)") {
 		t.Fatalf("error %v", err)
 	}
@@ -105,7 +105,7 @@ func TestPlaceIsEvenDistinctAndDependsOnNamesOnly(t *testing.T) {
 		}
 		replicas := rapid.IntRange(1, most).Draw(t, "replicas")
 		shards := rapid.IntRange(1, 60).Draw(t, "shards")
-		placed, err := Place(pools, shards, replicas)
+		placed, err := Place(pools, nil, shards, replicas)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -140,7 +140,7 @@ func TestPlaceIsEvenDistinctAndDependsOnNamesOnly(t *testing.T) {
 		for pool := range pools {
 			pools[pool] = rapid.Permutation(pools[pool]).Draw(t, "order")
 		}
-		again, _ := Place(pools, shards, replicas)
+		again, _ := Place(pools, nil, shards, replicas)
 		if d := cmp.Diff(placed, again); d != "" {
 			t.Fatalf("another order of the nodes: %s", d)
 		}

@@ -54,13 +54,6 @@ func NewLanes(n int) *Lanes {
 	return &Lanes{share: NewAssignment(n), lanes: make([]laneState, n), speeds: speeds{paces: map[string]*pace{}, measured: costs{}}}
 }
 
-// Pushed is PushedBy for the lane's owner.
-func (l *Lanes) Pushed(lane int, step uint64, now time.Time) {
-	if lane >= 0 && lane < len(l.lanes) {
-		l.PushedBy(l.share.owner[lane], lane, step, now)
-	}
-}
-
 // PushedBy notes that a worker has delivered a lane of a step. It is called once for each such report.
 func (l *Lanes) PushedBy(worker string, lane int, step uint64, now time.Time) {
 	if lane < 0 || lane >= len(l.lanes) {

@@ -150,3 +150,10 @@ func TestEveryLaneHasALivingWorker(t *testing.T) {
 		}
 	})
 }
+
+// Pushed is PushedBy for the lane's owner.
+func (l *Lanes) Pushed(lane int, step uint64, now time.Time) {
+	if lane >= 0 && lane < len(l.lanes) {
+		l.PushedBy(l.share.owner[lane], lane, step, now)
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/ps/artifact/artifacttest"
 	"github.com/fathom-train/fathom/worker/scoring"
 )
 
@@ -131,7 +132,7 @@ func TestEveryCommandTakesEveryLocation(t *testing.T) {
 	store := follower + "/models"
 	if err := errors.Join(artifact.Link(second, tuning+"/artifact"), artifact.WriteEnsemble(tuning+"/ensemble", &artifact.Ensemble{Name: "small"}, []string{second, third}),
 		artifact.Link(second, store+"/000001"), artifact.Link(third, store+"/000002"),
-		artifact.SetNewest(t.Context(), store, "000002"), artifact.SetLabel(t.Context(), store, "stable", "000001")); err != nil {
+		artifacttest.SetNewest(t.Context(), store, "000002"), artifact.SetLabel(t.Context(), store, "stable", "000001")); err != nil {
 		t.Fatal(err)
 	}
 	// The commands end with the flag that takes the model. The value says whether they can use an ensemble.

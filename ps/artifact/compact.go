@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -30,13 +29,6 @@ func (m *Manifest) Bytes() (int64, error) {
 
 // Compact returns a table of an artifact whose tables are compact, and otherwise nil.
 func (a *Artifact) Compact(at int) *CompactTable { return a.tables[at].compact }
-
-// WriteCompact writes the network of an artifact with other tables to dir, which must not exist. budget becomes Manifest.Budget.
-func WriteCompact(dir string, from *Artifact, about About, tables []*CompactTable, budget json.RawMessage) (*Manifest, error) {
-	c := from.CompactModel()
-	c.Manifest.About, c.Manifest.Budget, c.Tables = about, budget, tables
-	return c.Write(dir)
-}
 
 // CompactModel is the content of a compact artifact.
 type CompactModel struct {

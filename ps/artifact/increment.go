@@ -160,21 +160,3 @@ func (m *Manifest) baseFiles() (paths []string) {
 	}
 	return paths
 }
-
-// Present reports whether a store has all files that its model of a name needs. Their content is not looked at.
-func Present(ctx context.Context, place, name string, m *Manifest) (bool, error) {
-	b, err := checkpoint.Open(ctx, place)
-	if err != nil {
-		return false, err
-	}
-	defer b.Close() // read only
-	files, err := b.List(ctx, "")
-	wanted := m.baseFiles()
-	for _, f := range m.files() {
-		wanted = append(wanted, name+"/"+f.Name)
-	}
-	return !slices.ContainsFunc(wanted, func(file string) bool {
-		_, found := slices.BinarySearch(files, file)
-		return !found
-	}), err
-}

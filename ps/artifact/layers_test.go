@@ -123,9 +123,6 @@ func TestLayersMakeTheModel(t *testing.T) {
 			if _, err := OpenAt(ctx, last); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "needs 1/table-0000.arrow") {
 				t.Errorf("without its base: %v", err)
 			}
-			if present, err := Present(ctx, place, "4", a.Manifest); present || err != nil {
-				t.Errorf("without its base it is present: %t, %v", present, err)
-			}
 
 			err = Remove(ctx, place, "4")
 			if left, _ := b.List(ctx, ""); len(left) > 0 || err != nil {

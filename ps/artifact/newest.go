@@ -32,17 +32,8 @@ const NewestName = "newest"
 // nameBytesMax bounds the name of a model.
 const nameBytesMax = 255
 
-// SetNewest makes the pointer of a store name one of its artifacts, in one step. A withdrawn model stays withdrawn:
-// the pointer then names its replacement.
-func SetNewest(ctx context.Context, place, name string) error {
-	if err := checkName(name); err != nil {
-		return fmt.Errorf("name the newest model in %s: %w", place, err)
-	}
-	return MoveNewest(ctx, place, func(string) (string, error) { return name, nil })
-}
-
-// MoveNewest is SetNewest for the model that choose returns, given the current one or "". No other move comes between the
-// two. choose may be called several times.
+// MoveNewest moves the pointer of a store to the model that choose returns, given the current model or "". No other move comes
+// between the two, and choose may be called several times. For a withdrawn model, the pointer names its replacement.
 func MoveNewest(ctx context.Context, place string, choose func(current string) (string, error)) error {
 	return checkpoint.Update(ctx, place, NewestName, func(write func([]byte) error) error {
 		named, err := Newest(ctx, place)

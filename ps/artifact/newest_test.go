@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -59,13 +60,13 @@ func TestServingFollowsTheNewestModel(t *testing.T) {
 			if _, err := Locate(t.Context(), place); !errors.Is(err, ErrNone) {
 				t.Errorf("locate one of no models: %v", err)
 			}
-			if err := SetNewest(t.Context(), place, "000001"); !errors.Is(err, ErrNone) {
+			if err := setNewest(t.Context(), place, "000001"); !errors.Is(err, ErrNone) {
 				t.Errorf("a model that is not there is the newest: %v", err)
 			}
 			put(t, place, "000001/"+ManifestName, "{}")
 			put(t, place, "000002/"+ManifestName, "{}")
 			for _, name := range []string{"000001", "000002", "000002", "000001"} {
-				if err := SetNewest(t.Context(), place, name); err != nil {
+				if err := setNewest(t.Context(), place, name); err != nil {
 					t.Fatal(err)
 				}
 				if got, err := Newest(t.Context(), place); got != name || err != nil {
@@ -123,7 +124,7 @@ func TestStoredArtifactIsTheSame(t *testing.T) {
 		if err := Store(t.Context(), dir, checkpoint.Join(place, "000001")); err != nil {
 			t.Fatalf("%s: %v", kind, err)
 		}
-		if err := SetNewest(t.Context(), place, "000001"); err != nil {
+		if err := setNewest(t.Context(), place, "000001"); err != nil {
 			t.Fatalf("%s: %v", kind, err)
 		}
 		at, err := Locate(t.Context(), place)
@@ -148,7 +149,7 @@ func TestNewestOnAVolumeWithoutLinks(t *testing.T) {
 	place := t.TempDir()
 	for _, name := range []string{"000001", "000002", "000003"} { // the first is a link
 		put(t, place, name+"/"+ManifestName, "{}")
-		if err := SetNewest(t.Context(), place, name); err != nil {
+		if err := setNewest(t.Context(), place, name); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := Locate(t.Context(), place); filepath.Base(got) != name || err != nil {
@@ -156,4 +157,8 @@ func TestNewestOnAVolumeWithoutLinks(t *testing.T) {
 		}
 		symlink = func(string, string) error { return errors.ErrUnsupported }
 	}
+}
+
+func setNewest(ctx context.Context, store, name string) error {
+	return MoveNewest(ctx, store, func(string) (string, error) { return name, nil })
 }

@@ -23,11 +23,6 @@ import (
 	"github.com/fathom-train/fathom/shard"
 )
 
-// CacheBytes was the size of an Artifact's cache.
-//
-// Deprecated: an Artifact maps its files, and the operating system caches them.
-const CacheBytes = 1 << 30
-
 // Artifact is a model that was opened. It answers pulls as the servers do at its
 // step, keys without a row included, so that the trainer's own code can score with it:
 // a second implementation would give other bits one day. It may be used by several

@@ -34,11 +34,11 @@ func TestWithdrawnModelStaysWithdrawn(t *testing.T) {
 			for _, name := range []string{"9", "10", "11", "12"} {
 				put(t, place, name+"/"+ManifestName, "{}")
 			}
-			after(errors.Join(SetNewest(ctx, place, "11"), SetLabel(ctx, place, "canary", "11")), "11", "11")
+			after(errors.Join(setNewest(ctx, place, "11"), SetLabel(ctx, place, "canary", "11")), "11", "11")
 			after(Withdraw(ctx, place, "11", "10"), "10", "10")
-			after(SetNewest(ctx, place, "11"), "10", "10") // as a follower does after a restart
+			after(setNewest(ctx, place, "11"), "10", "10") // as a follower does after a restart
 			after(Withdraw(ctx, place, "10", "9"), "9", "9")
-			after(SetNewest(ctx, place, "12"), "12", "9")
+			after(setNewest(ctx, place, "12"), "12", "9")
 			if got, err := Earlier(ctx, place, "12"); !slices.Equal(got, []string{"9"}) || err != nil {
 				t.Errorf("before 12 are %v, %v", got, err)
 			}

@@ -234,10 +234,6 @@ func (g *Group) Leader() (node string, isLeader bool) {
 	return nodeOf(string(id)), g.raft.State() == raft.Leader
 }
 
-// State returns the state machine. It must not be used after Close; Inspect
-// is the safe way.
-func (g *Group) State() *fsm.State { return g.state }
-
 // Inspect calls f with the state machine unless the group is closed.
 func (g *Group) Inspect(f func(*fsm.State)) bool {
 	g.inUse.RLock()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/ps/artifact/artifacttest"
 	"github.com/fathom-train/fathom/worker/report"
 )
 
@@ -76,7 +77,7 @@ func TestOldModelsGoWithTheirCheckpointsOnlyWhenAsked(t *testing.T) {
 func TestPruningSparesModelsInUse(t *testing.T) {
 	ctx := t.Context()
 	place := placeWith(t, result("a"), result("b"), result("c"), result("d"), result("e"), result("f"))
-	if err := errors.Join(artifact.SetNewest(ctx, place, "000006"), artifact.SetLabel(ctx, place, "stable", "000001"), withdrawLater(ctx, place, "000004"),
+	if err := errors.Join(artifacttest.SetNewest(ctx, place, "000006"), artifact.SetLabel(ctx, place, "stable", "000001"), withdrawLater(ctx, place, "000004"),
 		New(2, false).prune(ctx, place)); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/ps/artifact/artifacttest"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -53,7 +54,7 @@ func TestFollowingABucketThatHangs(t *testing.T) {
 		if err := artifact.Store(t.Context(), dir, checkpoint.Join(place+writer.URL, name)); err != nil {
 			t.Fatal(err)
 		}
-		if err := artifact.SetNewest(t.Context(), place+writer.URL, name); err != nil {
+		if err := artifacttest.SetNewest(t.Context(), place+writer.URL, name); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/ps/artifact/artifacttest"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/table"
@@ -66,7 +67,7 @@ func (m constant) Read(_ context.Context, _ int, rows func(int, []shard.Key, []f
 func publish(t *testing.T, place, name string, step uint64, p float64) string {
 	t.Helper()
 	write(t, filepath.Join(place, name), name, constant{step: step}, p)
-	if err := artifact.SetNewest(t.Context(), place, name); err != nil {
+	if err := artifacttest.SetNewest(t.Context(), place, name); err != nil {
 		t.Fatal(err)
 	}
 	return filepath.Join(place, name)
@@ -287,7 +288,7 @@ func TestOnlyChangesAreCopied(t *testing.T) {
 				t.Fatal(c, err)
 			}
 		}
-		if err := artifact.SetNewest(t.Context(), place, name); err != nil {
+		if err := artifacttest.SetNewest(t.Context(), place, name); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/ps/artifact/artifacttest"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -24,7 +25,7 @@ func publishNeeding(t *testing.T, place, name string, needed ...string) {
 	if err := os.Rename(described(t, fields...), filepath.Join(place, name)); err != nil {
 		t.Fatal(err)
 	}
-	if err := artifact.SetNewest(t.Context(), place, name); err != nil {
+	if err := artifacttest.SetNewest(t.Context(), place, name); err != nil {
 		t.Fatal(err)
 	}
 }
