@@ -61,6 +61,41 @@ func TestOnlyAMajorityThatMayReturnIsWaitedFor(t *testing.T) {
 	}
 }
 
+// A shard has four voters while a replica moves. Two of them are no majority, and cannot elect a leader.
+func TestHalfOfTheVotersAreNoMajority(t *testing.T) {
+	now := time.Unix(1000, 0)
+	for _, c := range []struct {
+		voters, away, empty int
+		waits               time.Duration // 0: the shard has a majority
+	}{
+		{3, 1, 0, 0},
+		{4, 1, 0, 0},
+		{4, 2, 0, time.Minute},
+		{4, 1, 1, time.Minute},
+		{4, 0, 2, serverPatience},
+		{5, 1, 1, 0},
+	} {
+		l := &leader{nodes: map[string]*node{}, replaceAfter: time.Minute}
+		var s shardPlace
+		for i := range c.voters {
+			m := member{Node: fmt.Sprint("ps-", i)}
+			if i < c.empty {
+				m.Role = lost
+			}
+			s.Members = append(s.Members, m)
+			if i < c.voters-c.away {
+				l.nodes[m.Node] = &node{name: m.Node, heard: now, broken: now}
+			}
+		}
+		e := &entry{position: &position{}, place: &place{Formed: true, Shards: []shardPlace{s}}}
+		r := &run{entry: e, shards: []shardState{{}}}
+		l.noteMajorityLoss(r, now)
+		if r.loss.patience != c.waits {
+			t.Errorf("of %d voters, %d are away and %d are empty: the job waits for %v, want %v", c.voters, c.away, c.empty, r.loss.patience, c.waits)
+		}
+	}
+}
+
 // An older checkpoint costs the steps between the two, which is right only if the newer one is gone for good.
 func TestAnOutageIsNoReasonToStartOverFromAnOlderCheckpoint(t *testing.T) {
 	submitted := spec(t, "older", into(t.TempDir(), func(j *job.Job) { j.Spec.Checkpoint.EverySteps = 7 }))
