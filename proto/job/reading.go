@@ -93,9 +93,6 @@ func (c *checker) reading(d *Data) {
 	if d.Decimal != "" && !delimited(f) {
 		c.fault("spec.data.decimal", "only %s files have a decimal separator", those(delimited))
 	}
-	if d.Encoding != "" && !f.Text {
-		c.fault("spec.data.encoding", "format %s has no text to decode: remove it", d.Format)
-	}
 	if d.Rules < RulesNormal && (d.Quotes != "" || d.Encoding != "" || d.PositiveLabel != "" || len(d.Missing) > 0) {
 		c.fault("spec.data.rules", "quotes, encoding, missing and positive_label need rules: %d", RulesNormal)
 	}

@@ -4,14 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"math"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
@@ -20,7 +18,6 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
@@ -123,9 +120,6 @@ func (c *Catalog) read(ctx context.Context, d job.Data, all bool) (err error) {
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
 	d = d.Only("data.catalog", d.Catalog...)
-	if d.Encoding != "" && isUTF8(ctx, in, d) {
-		d.Encoding = ""
-	}
 	if _, err := source.Find(ctx, in, d, "catalog", d.Catalog); err != nil {
 		return err
 	}
@@ -194,22 +188,6 @@ func doubled[T any](s []T, more int) []T {
 		return s
 	}
 	return append(make([]T, 0, 2*len(s)+more), s...)
-}
-
-// isUTF8 reports whether a catalog is clearly UTF-8, whatever the encoding of the other data is. Reading it reports any errors.
-func isUTF8(ctx context.Context, in *place.Files, d job.Data) bool {
-	d.Encoding = ""
-	files, err := someFiles(ctx, in, d, "catalog", d.Catalog, 1)
-	if err != nil || len(files) == 0 {
-		return false
-	}
-	file, err := files[0].Open()
-	if err != nil {
-		return false
-	}
-	defer file.Close() // read only
-	text, err := io.ReadAll(file)
-	return err == nil && utf8.Valid(text) && utf8.RuneCount(text) < len(text)
 }
 
 // Batch encodes some items.

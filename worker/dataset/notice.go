@@ -232,11 +232,6 @@ func noticeOf(t *fault.Tally, s *schema.Schema) Notice {
 	case fault.OddClass:
 		n.Text = counted(t.Count, "record has", "records have") + fmt.Sprintf(
 			" a class that task %s does not know, and no part in its score: add it to the classes and train again", s.Tasks[t.Field].Name)
-	case fault.OddBytes:
-		n.Text = counted(t.Count, "line is", "lines are") + " not UTF-8 and read as windows-1252: set data.encoding if that is wrong"
-		if s.Encoding != "" {
-			n.Text = counted(t.Count, "line has", "lines have") + " characters that are not " + s.Encoding + ": is data.encoding right?"
-		}
 	case fault.OddQuotes:
 		n.Text = counted(t.Count, "quoted value spans", "quoted values span") + fmt.Sprintf(
 			" up to %d lines: set data.quotes to none if quotes mean nothing in this file", t.Most)

@@ -67,7 +67,7 @@ func TestFilesAsProgramsWriteThem(t *testing.T) {
 		"names in another case":   {text: replace("label,user,tags", "Label,USER ,\u00a0tags")},
 		"rows of separators":      {text: replace("1,,b", ",,\n1,,b") + ",,\r\n , ,\n\n   \n\x1a", notice: "train.txt:4: 3 rows have nothing but separators"},
 		"joined files":            {text: replace("\n1,,b", "\r\n\ufefflabel,user,tags\r\n1,,b")},
-		"windows-1252":            {text: latin, notice: "train.txt:3: 1 line is not UTF-8 and read as windows-1252"},
+		"windows-1252":            {text: latin, change: func(d *job.Data) { d.Encoding = "windows-1252" }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -69,8 +69,8 @@ type vectorReader struct {
 func (v *vectorReader) file(ctx context.Context, d job.Data, i int, log *slog.Logger) error {
 	f := d.Fields[i]
 	where := vectorsAt(i)
-	// How the file is written is its own matter, how values are read is that of the data.
-	d = job.Data{Root: d.Root, Train: []string{f.Vectors.File}, Rules: d.Rules, Missing: d.Missing, Label: "\x00"}
+	// The file has its own format and delimiter. Its encoding and the rules for its ids are the job's.
+	d = job.Data{Root: d.Root, Train: []string{f.Vectors.File}, Rules: d.Rules, Encoding: d.Encoding, Missing: d.Missing, Label: "\x00"}
 	in := source.NewFiles(log)
 	defer in.Close() // read only
 	if _, err := source.Find(ctx, in, d, where, d.Train); err != nil {

@@ -25,6 +25,8 @@ type ServeOptions struct {
 	Rows  int
 	// Data are files with the records that are sent; none: numbers that the untrained model knows.
 	Data []string
+	// Encoding is the character encoding of Data, or empty for the encoding of the model's job.
+	Encoding string
 	// Protocol is grpc, http, or engine: the scoring alone, in this process.
 	Protocol string
 	// Candidates are the records of a request, and Context how many of the first fields they share.

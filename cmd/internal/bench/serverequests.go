@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -109,6 +110,7 @@ func (o *ServeOptions) records(ctx context.Context) (*serveRecords, error) {
 		return nil, fault.Input(errors.New("the model was trained on generated data, which have no files: leave out --data"))
 	}
 	d.Root, d.Test = "", o.Data
+	d.Encoding = cmp.Or(o.Encoding, d.Encoding)
 	if d, err = dataset.Fit(ctx, d); err != nil {
 		return nil, err
 	}

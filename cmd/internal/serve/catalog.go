@@ -36,11 +36,10 @@ type readCatalog struct {
 // loadCatalog gives a version the items of some files, which were listed before.
 func (f *followed) loadCatalog(ctx context.Context, v *version, files []dataset.Arrived) error {
 	var err error
-	text := engine.CatalogText{Decimal: f.decimal}
 	if last := f.lastRead.Load(); last != nil && len(files) > 0 && slices.Equal(last.files, files) {
-		err = v.model.ShareCatalog(ctx, last.items, f.catalog, text)
+		err = v.model.ShareCatalog(ctx, last.items, f.catalog, f.text)
 	} else {
-		err = v.model.ReplaceCatalog(ctx, f.catalog, text)
+		err = v.model.ReplaceCatalog(ctx, f.catalog, f.text)
 	}
 	if err == nil {
 		f.lastRead.Store(&readCatalog{files, v.model.CurrentCatalog().Catalog})

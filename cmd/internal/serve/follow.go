@@ -32,7 +32,7 @@ type followed struct {
 	logs     bool     // whether there is a request log
 	keep     []string // more columns for it
 	catalog  []string
-	decimal  string // of the catalog
+	text     engine.CatalogText
 	cache    string // see Config.TableCache
 	log      *slog.Logger
 	metrics  *metrics
@@ -66,7 +66,8 @@ func (s *Server) open(ctx context.Context, from Source) (*followed, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &followed{name: from.Name, store: &store{location: r.Model, pointer: r.Pointer, versions: s.Versions}, logs: s.LogRequests != "", keep: s.LogKeep, catalog: s.Catalog, decimal: s.Decimal, cache: s.TableCache, log: s.Log, metrics: s.metrics}
+	f := &followed{name: from.Name, store: &store{location: r.Model, pointer: r.Pointer, versions: s.Versions}, logs: s.LogRequests != "", keep: s.LogKeep, catalog: s.Catalog, cache: s.TableCache, log: s.Log, metrics: s.metrics}
+	f.text = engine.CatalogText{Decimal: s.Decimal, Encoding: s.Encoding}
 	f.queue.places = processors
 	f.standing.Store(&standing{labels: map[string]*version{}, local: map[string]ref{}, refused: map[string]refusal{}})
 	w, err := f.store.read(ctx, f.standing.Load())

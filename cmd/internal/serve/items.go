@@ -67,7 +67,7 @@ func (f *followed) items() *engine.Catalog {
 
 // loadTable reads some files, which were listed before.
 func (f *followed) loadTable(ctx context.Context, files []dataset.Arrived) error {
-	items, err := f.standing.Load().current.model.ReadItems(ctx, f.catalog, engine.CatalogText{Decimal: f.decimal})
+	items, err := f.standing.Load().current.model.ReadItems(ctx, f.catalog, f.text)
 	if old := f.items(); err == nil && old != nil && old.Columns[0] != items.Columns[0] {
 		err = fmt.Errorf("its first column is now %q, but requests name their items in %q: put that first, or restart the server", items.Columns[0], old.Columns[0])
 	}

@@ -54,6 +54,8 @@ type Config struct {
 	Catalog []string
 	// Decimal is their decimal separator, or empty for that of training.
 	Decimal string
+	// Encoding is their character encoding, or empty for the default.
+	Encoding string
 	// TableCache is the directory from which the tables are mapped. If it is empty, they are in memory.
 	TableCache string
 	// Versions is how many of a store's recent versions are served, besides the labelled ones. 0 means 1.
@@ -139,6 +141,9 @@ func New(ctx context.Context, c Config) (s *Server, err error) {
 	}
 	if c.Decimal != "" && (len(c.Catalog) == 0 || c.Decimal != "." && c.Decimal != ",") {
 		return s, fault.Input(errors.New("--decimal is a point or a comma, and needs --catalog: requests always have decimal points"))
+	}
+	if c.Encoding != "" && len(c.Catalog) == 0 {
+		return s, fault.Input(errors.New("--encoding needs --catalog: requests are always UTF-8"))
 	}
 	if err := s.openItems(ctx); err != nil {
 		return s, err

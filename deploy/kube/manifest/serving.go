@@ -20,6 +20,8 @@ type Serving struct {
 	Model string
 	// Catalog is the place of the items, likewise; empty: none.
 	Catalog string
+	// Encoding is the character encoding of the catalog, or empty for the default.
+	Encoding string
 	// Events is the URL of the folder for the events that the servers are sent, and EventsRedis that of a Redis server; empty: none.
 	Events, EventsRedis string
 	// EventsFlush, Split, SplitBy, LogRequests and LogSample are those flags of fathom serve, unless they are zero. The log needs a URL.
@@ -209,7 +211,7 @@ func (r render) servingPod(s Serving) *pod {
 	// Kubernetes would read $(NAME) in an argument as a variable.
 	args := []string{"serve", "--name", r.name(compServe), "--model", s.Name + "=" + strings.ReplaceAll(s.Model, "$", "$$"),
 		"--listen", fmt.Sprintf(":%d", httpPort), "--grpc", fmt.Sprintf(":%d", grpcPort)}
-	for _, flag := range [][2]string{{"--catalog", s.Catalog}, {"--events", s.Events}, {"--events-redis", s.EventsRedis},
+	for _, flag := range [][2]string{{"--catalog", s.Catalog}, {"--encoding", s.Encoding}, {"--events", s.Events}, {"--events-redis", s.EventsRedis},
 		{"--split", strings.Join(s.Split, ",")}, {"--split-by", s.SplitBy}, {"--log-requests", s.LogRequests}} {
 		if flag[1] != "" {
 			args = append(args, flag[0], strings.ReplaceAll(flag[1], "$", "$$"))

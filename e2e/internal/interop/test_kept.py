@@ -58,7 +58,7 @@ def test_towers_read_decimal_commas_and_keep_typed_ids(fathom, write_job, tmp_pa
         table.write_parquet(tmp_path / f"{name}.parquet")
         text = table.write_csv(separator=";").replace(".", ",")
         (tmp_path / f"{name}.csv").write_text(text, encoding="shift_jis")
-        (tmp_path / f"{name}.txt").write_text(text, encoding="utf-8")
+        (tmp_path / f"{name}.txt").write_text(text, encoding="utf-8-sig")  # the mark overrides --encoding
     fields = [{"name": "item"}, {"name": "price", "type": "numeric"}, {"name": "age", "type": "numeric"}]
     task = {"name": "next", "type": "retrieval", "column": "y", "item": ["item", "price"]}
     data = {"format": "parquet", "root": str(tmp_path), "train": ["train.parquet"], "catalog": ["items.parquet"]}

@@ -140,7 +140,7 @@ def _format(files: Sequence[str]) -> Json:
     named = re.search(r"\.(csv|tsv|jsonl|parquet|arrow)(\.gz|\.zst)?($|\?)", files[0]) if files else None
     if not named:
         return {}
-    of_text = () if named[1] in ("csv", "tsv") else ("delimiter", "encoding", "decimal", "quotes", "header")
+    of_text = () if named[1] in ("csv", "tsv") else ("delimiter", "decimal", "quotes", "header")
     return {"data": {"format": named[1], **dict.fromkeys(of_text)}}
 
 

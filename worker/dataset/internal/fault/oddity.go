@@ -10,7 +10,6 @@ const (
 	OddClass                    // a scored record of a class that the model lacks; its field is the task
 	OddLeak                     // a history that ends with the candidate, in a record that is no negative
 	OddEcho                     // the same in a negative
-	OddBytes                    // text that is not UTF-8
 	OddQuotes                   // a quoted value over many lines
 	OddRow                      // a row of separators
 	OddTitle                    // lines above the header
@@ -19,12 +18,11 @@ const (
 )
 
 // OfFile reports whether an oddity is counted in every file, not in every field.
-func (o Oddity) OfFile() bool { return o >= OddBytes }
+func (o Oddity) OfFile() bool { return o >= OddQuotes }
 
 // Thing names an oddity of a file.
 func (o Oddity) Thing() string {
 	return map[Oddity]string{
-		OddBytes:  "text that is not UTF-8",
 		OddQuotes: "quoted values over several lines",
 		OddRow:    "rows of bare separators",
 		OddTitle:  "a title above their header",

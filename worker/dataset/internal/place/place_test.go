@@ -173,9 +173,10 @@ func TestTextIsReadPlain(t *testing.T) {
 		"zstd":            {zstandard(t, text), ""},
 		"zstd in frames":  {append(zstandard(t, text[:1000]), zstandard(t, text[1000:])...), ""},
 		"UTF-16":          {utf16, ""},
-		"UTF-16, no mark": {utf16[2:], ""},
+		"UTF-16, no mark": {utf16[2:], "utf-16le"},
 		"UTF-16 in gzip":  {gzipped(string(utf16)), ""},
 		"cp1252":          {encoded(t, charmap.Windows1252.NewEncoder(), text), "latin1"},
+		"big endian":      {encoded(t, unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder(), text), ""},
 		"mark first":      {utf16, "latin1"},
 	} {
 		path := filepath.Join(dir, name)
@@ -183,6 +184,14 @@ func TestTextIsReadPlain(t *testing.T) {
 		got, err := read(t, files, path, Text{Encoding: c.encoding})
 		if err != nil || got != text {
 			t.Errorf("%s: %d bytes, %v, want %d", name, len(got), err, len(text))
+		}
+	}
+}
+
+func TestAnEncodingLeavesColumnarFilesAlone(t *testing.T) {
+	for _, head := range []string{"PAR1\x15\x00", "ARROW1\x00\x00", "\xff\xff\xff\xff\x10\x00"} {
+		if !plain([]byte(head), Text{Encoding: "utf-16le"}) {
+			t.Errorf("a file that begins with %q is decoded as text", head)
 		}
 	}
 }

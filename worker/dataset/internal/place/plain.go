@@ -5,6 +5,7 @@ import (
 	"compress/bzip2"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
@@ -19,7 +20,7 @@ type Text struct {
 	// Binary says that the files have a format that is no text.
 	Binary bool
 	// Encoding is a name of the WHATWG's Encoding Standard. Empty is UTF-8. A byte order
-	// mark comes first.
+	// mark overrides it.
 	Encoding string
 }
 
@@ -59,34 +60,29 @@ func bzip2Block(head []byte) bool {
 	return bytes.HasSuffix(head, []byte("1AY&SY")) || bytes.HasSuffix(head, []byte("\x17rE8P\x90"))
 }
 
-// plain reports whether a file that begins so can be read where it lies.
+// plain reports whether a file that begins with head can be read in place, without decompressing or decoding it.
 func plain(head []byte, text Text) bool {
-	return compressed(head) < 0 && (text.Binary || decoding(head, text) == nil)
+	return compressed(head) < 0 && decoding(head, text) == nil
 }
 
-// decoding returns how text that begins so becomes UTF-8; nil when it is.
+// decoding returns the conversion to UTF-8 of a file that begins with head, or nil if the file needs none. The readers
+// of package source refuse text that then is not UTF-8, because they know its line.
 func decoding(head []byte, text Text) transform.Transformer {
-	utf16 := func(e unicode.Endianness, bom unicode.BOMPolicy) transform.Transformer {
-		return unicode.UTF16(e, bom).NewDecoder()
+	begins := func(prefixes ...string) bool {
+		return slices.ContainsFunc(prefixes, func(p string) bool { return bytes.HasPrefix(head, []byte(p)) })
 	}
-	switch {
-	case bytes.HasPrefix(head, []byte("\xef\xbb\xbf")):
+	// A job for text may also name files of Parquet or Arrow, for example as its catalog.
+	if text.Binary || begins("PAR1\x15", "ARROW1\x00", "\xff\xff\xff\xff") {
 		return nil
-	case bytes.HasPrefix(head, []byte("\xff\xfe")), bytes.HasPrefix(head, []byte("\xfe\xff")):
-		return utf16(unicode.BigEndian, unicode.ExpectBOM)
-	case text.Encoding != "":
-		e, err := htmlindex.Get(text.Encoding)
-		if err != nil || e == unicode.UTF8 {
-			return nil // CheckEncoding has seen it
-		}
-		return e.NewDecoder()
-	// Text has no zeros, but every second byte of ASCII in UTF-16 is one.
-	case len(head) >= 4 && head[0] != 0 && head[1] == 0 && head[2] != 0 && head[3] == 0:
-		return utf16(unicode.LittleEndian, unicode.IgnoreBOM)
-	case len(head) >= 4 && head[0] == 0 && head[1] != 0 && head[2] == 0 && head[3] != 0:
-		return utf16(unicode.BigEndian, unicode.IgnoreBOM)
 	}
-	return nil
+	named, err := htmlindex.Get(text.Encoding)
+	if err != nil { // the name is empty, since CheckEncoding has passed it
+		named = unicode.UTF8
+	}
+	if begins("\ufeff") || named == unicode.UTF8 && !begins("\xff\xfe", "\xfe\xff") {
+		return nil
+	}
+	return unicode.BOMOverride(named.NewDecoder())
 }
 
 // CheckEncoding refuses a name that is no encoding's.
@@ -117,7 +113,7 @@ func decompress(in io.Reader) (plain io.Reader, name string, err error) {
 // decode makes text UTF-8.
 func decode(in io.Reader, text Text) (io.Reader, error) {
 	head, whole, err := peek(in)
-	if err != nil || text.Binary {
+	if err != nil {
 		return whole, err
 	}
 	if d := decoding(head, text); d != nil {

@@ -113,8 +113,6 @@ type Schema struct {
 	Identity Identity
 	// Rules is the version of the rules by which values are read (job.Data.Rules).
 	Rules int
-	// Encoding is the one of text files that the job names, or empty.
-	Encoding string
 	// Normal brings values into their normal form; nil by the first rules.
 	Normal *normal.Normalizer
 	// Positive says which labels are 1, nil when 0 and 1 do.
@@ -137,7 +135,7 @@ type Schema struct {
 
 // New checks the fields and reports all faults in them at once.
 func New(d job.Data, fields []job.Field) (*Schema, error) {
-	s := &Schema{Label: cmp.Or(d.Label, "label"), Rules: max(d.Rules, job.RulesFirst), Encoding: d.Encoding, Sparse: Sparse(d.Format)}
+	s := &Schema{Label: cmp.Or(d.Label, "label"), Rules: max(d.Rules, job.RulesFirst), Sparse: Sparse(d.Format)}
 	if s.Rules >= job.RulesNormal {
 		s.Normal = normal.New(d.Missing, s.Rules)
 	}

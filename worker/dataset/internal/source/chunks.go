@@ -181,6 +181,5 @@ func (t *textFile) scanInChunks(ctx context.Context, in io.ReaderAt, size int64)
 		}
 	}
 	addOddities(t.seen[:], sec.Odd, t.line)
-	t.valid = t.dialect.syntax().normal && t.seen[fault.OddBytes].Count == 0
 	return units, true, nil
 }

@@ -66,7 +66,7 @@ func TestChunksGiveTheUnitsOfOneWalk(t *testing.T) {
 		for _, u := range got {
 			u.Src = walked
 		}
-		if !reflect.DeepEqual(got, want) || chunked.seen != walked.seen || chunked.valid != walked.valid {
+		if !reflect.DeepEqual(got, want) || chunked.seen != walked.seen {
 			t.Errorf("seed %d: the chunks find %d units and %v, and one walk %d units and %v", seed, len(got), chunked.seen, len(want), walked.seen)
 		}
 	}

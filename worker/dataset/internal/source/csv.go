@@ -79,7 +79,7 @@ func newCSVDialect(d job.Data) (*csvDialect, error) {
 	if len(delim) != 1 || strings.ContainsAny(delim, "\"\r\n") || delim[0] >= utf8.RuneSelf {
 		return nil, &fault.InputError{Msg: fmt.Sprintf("data.delimiter is %q, want one ASCII character other than a quote or a line break", delim)}
 	}
-	s := syntax{delim: delim[0], normal: d.Rules >= job.RulesNormal, quotes: d.Quotes != job.QuotesNone, backslash: d.Quotes == job.QuotesBackslash, encoding: d.Encoding}
+	s := syntax{delim: delim[0], normal: d.Rules >= job.RulesNormal, quotes: d.Quotes != job.QuotesNone, backslash: d.Quotes == job.QuotesBackslash}
 	c := &csvDialect{syn: s, titles: d.Rules >= job.RulesPortable}
 	if (d.Quotes == "" || d.Quotes == job.QuotesAuto) && s.normal && d.Format == job.FormatTSV {
 		c.syn.quotes, c.auto = false, d.Rules >= job.RulesPortable

@@ -53,8 +53,11 @@ func (t *textFile) readHeader(c *csvDialect, header bool) error {
 	if record == nil {
 		return t.Bad("the file is empty, want a first line with the columns")
 	}
-	breaks := c.syn.lines(record)
-	text := t.text(c.syn.trim(record))
+	line := w.line - c.syn.lines(record)
+	if !c.syn.takes(record) {
+		return notUTF8(t.Path, line)
+	}
+	text := c.syn.trim(record)
 	if header && c.syn.normal && !c.syn.quotes {
 		c.syn.quotes = allQuoted(text, c.syn.delim)
 	}
@@ -66,7 +69,7 @@ func (t *textFile) readHeader(c *csvDialect, header bool) error {
 		msg = "a quote is never closed"
 	}
 	if msg != "" {
-		return &fault.InputError{File: t.Path, Line: w.line - breaks, Msg: msg}
+		return &fault.InputError{File: t.Path, Line: line, Msg: msg}
 	}
 	c.syn.single = len(values) == 1
 	for i, v := range values {

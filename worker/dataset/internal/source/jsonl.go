@@ -60,8 +60,8 @@ func (j *jsonDialect) columns() []string    { return j.names }
 const linesListed, linesMatched = 10_000, 100
 
 // openJSON opens a file of JSON Lines.
-func openJSON(f File, d job.Data, s *schema.Schema) (Source, error) {
-	t, j := newJSONFile(f, d, &member{})
+func openJSON(f File, _ job.Data, s *schema.Schema) (Source, error) {
+	t, j := newJSONFile(f, &member{})
 	if s == nil {
 		return t, j.list(t, linesListed)
 	}
@@ -99,8 +99,8 @@ func openJSON(f File, d job.Data, s *schema.Schema) (Source, error) {
 }
 
 // newJSONFile returns a file whose members are added to those that are known when it is listed.
-func newJSONFile(f File, d job.Data, known *member) (*textFile, *jsonDialect) {
-	j := &jsonDialect{syn: syntax{delim: ' ', normal: true, encoding: d.Encoding}, members: known}
+func newJSONFile(f File, known *member) (*textFile, *jsonDialect) {
+	j := &jsonDialect{syn: syntax{delim: ' ', normal: true}, members: known}
 	return &textFile{File: f, dialect: j, line: 1}, j
 }
 
@@ -125,7 +125,10 @@ func (j *jsonDialect) list(t *textFile, lines int) error {
 		if record == nil {
 			break
 		}
-		if err = p.begin(t.text(j.syn.trim(record))); err == nil {
+		if !j.syn.takes(record) {
+			return notUTF8(t.Path, w.line-1)
+		}
+		if err = p.begin(j.syn.trim(record)); err == nil {
 			err = p.end(j.members.add(&p, false))
 		}
 		if err != nil && first == nil {

@@ -25,8 +25,8 @@ type Lazy struct {
 
 // Habits are what only a scan of a whole text file tells about how to read it.
 type Habits struct {
-	// Quotes says that values may be quoted, where the job leaves that open. Valid says that all of it is UTF-8.
-	Quotes, Valid bool
+	// Quotes says that values may be quoted, where the job leaves that open.
+	Quotes bool
 }
 
 // NewLazy returns the source of a file that was found. Its readers wait in parked between the loads, and kept holds what was
@@ -84,11 +84,8 @@ func (l *Lazy) Follow(h Habits) {
 }
 
 func (l *Lazy) apply() {
-	if t, ok := stored(l.opened).(*textFile); ok {
-		t.valid = l.habits.Valid
-		if l.habits.Quotes {
-			t.dialect.syntax().quotes = true
-		}
+	if t, ok := stored(l.opened).(*textFile); ok && l.habits.Quotes {
+		t.dialect.syntax().quotes = true
 	}
 }
 

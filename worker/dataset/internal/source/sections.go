@@ -77,7 +77,7 @@ func (l *Lazy) ScanWhole(ctx context.Context) (*Section, error) {
 		}
 	}
 	if text {
-		whole.Habits, whole.Odd = Habits{Quotes: t.dialect.syntax().quotes, Valid: t.valid}, t.seen[:]
+		whole.Habits, whole.Odd = Habits{Quotes: t.dialect.syntax().quotes}, t.seen[:]
 	}
 	return &Section{Whole: whole}, nil
 }
@@ -111,9 +111,8 @@ func (l *Lazy) ScanSection(ctx context.Context, lo, hi int64) (*Section, error) 
 	if err != nil {
 		return nil, err
 	}
-	s := t.dialect.syntax()
 	sec.FirstLine = t.line
-	sec.Habits = Habits{Quotes: s.quotes, Valid: s.normal && sec.Odd[fault.OddBytes].Count == 0}
+	sec.Habits = Habits{Quotes: t.dialect.syntax().quotes}
 	if lo == 0 { // opening the file has noticed it
 		sec.Odd[fault.OddTitle] = t.seen[fault.OddTitle]
 		sec.Odd[fault.OddTitle].First.Line -= t.line
@@ -126,7 +125,7 @@ func Join(sections []*Section) *Layout {
 	if sections[0].Whole != nil {
 		return sections[0].Whole
 	}
-	l := &Layout{Text: true, Habits: Habits{Valid: true}, Odd: make([]fault.Tally, fault.OddKinds)}
+	l := &Layout{Text: true, Odd: make([]fault.Tally, fault.OddKinds)}
 	line, start, at := sections[0].FirstLine, sections[0].Lo, sections[0].Lo
 	end := start // of the last record
 	for i, sec := range sections {
@@ -146,7 +145,7 @@ func Join(sections []*Section) *Layout {
 			end = sec.End
 		}
 		l.Records += sec.Records
-		l.Habits = Habits{l.Habits.Quotes || sec.Habits.Quotes, l.Habits.Valid && sec.Habits.Valid}
+		l.Habits.Quotes = l.Habits.Quotes || sec.Habits.Quotes
 		line, at = line+sec.Lines, sec.Hi
 	}
 	if l.Records%BlockRows == 0 && end == at { // not even an empty line follows

@@ -141,5 +141,9 @@ func textStart(in io.ReaderAt, f *File) (int64, error) {
 	if format != "" && !job.FormatNamed(format).Text {
 		err = otherFormat(f, format)
 	}
+	// ASCII in UTF-16 is valid UTF-8, with a zero byte in every character.
+	if err == nil && bytes.IndexByte(head[:min(len(head), 2)], 0) >= 0 {
+		err = notUTF8(f.Path, 1)
+	}
 	return int64(markBytes(head)), err
 }

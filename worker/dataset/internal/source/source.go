@@ -133,6 +133,9 @@ func NewFiles(log *slog.Logger) *place.Files { return place.New(diskCache(), log
 // Find returns the files that the patterns of one split name: in the order of the
 // patterns, the matches of a glob and what a folder holds by name.
 func Find(ctx context.Context, in *place.Files, d job.Data, split string, patterns []string) (all []place.File, err error) {
+	if err := place.CheckEncoding(d.Encoding); err != nil {
+		return nil, &fault.InputError{Msg: "data.encoding: " + err.Error()}
+	}
 	name := "data." + split
 	if split == schema.SplitNames[2] {
 		name = cmp.Or(d.TestName, name)
@@ -186,7 +189,7 @@ func Resolve(ctx context.Context, in *place.Files, d job.Data, split string, pat
 	return prepare(ctx, in, d, all)
 }
 
-// FindReadable is Find, and refuses settings with which the files cannot be read.
+// FindReadable is Find, and refuses more files than a job in time order can train on.
 func FindReadable(ctx context.Context, in *place.Files, d job.Data, split string, patterns []string) ([]place.File, error) {
 	all, err := Find(ctx, in, d, split, patterns)
 	if err != nil {
@@ -194,9 +197,6 @@ func FindReadable(ctx context.Context, in *place.Files, d job.Data, split string
 	}
 	if err := checkParts(d, split, len(all)); err != nil {
 		return nil, err
-	}
-	if err := place.CheckEncoding(d.Encoding); err != nil {
-		return nil, &fault.InputError{Msg: "data.encoding: " + err.Error()}
 	}
 	return all, nil
 }

@@ -67,7 +67,7 @@ var pairList = arrow.ListOf(arrow.StructOf(
 func newSparseDialect(format string, s *schema.Schema) (*sparseDialect, error) {
 	normal := s.Rules >= job.RulesNormal
 	d := &sparseDialect{schema: textSchema(s, pairList), of: s, seen: make([]atomic.Bool, len(s.Columns)),
-		syn: syntax{delim: ' ', normal: normal, comments: normal, encoding: s.Encoding}}
+		syn: syntax{delim: ' ', normal: normal, comments: normal}}
 	d.query = -1
 	for c, name := range s.Columns {
 		if s.Group != nil && name == s.Group.Column {

@@ -55,8 +55,6 @@ type textFile struct {
 	line  int
 	// seen is what scan noticed.
 	seen [fault.OddKinds]fault.Tally
-	// valid says that scan has met nothing but UTF-8.
-	valid bool
 	// loaders are reused between loads.
 	loaders sync.Pool
 }
@@ -113,7 +111,6 @@ func (t *textFile) scanInOrder(ctx context.Context, in input) ([]*Unit, error) {
 			return nil, err
 		}
 		if record == nil || t.Head && u != nil && u.Records > 0 && u.full(w.pos) {
-			t.valid = s.normal && t.seen[fault.OddBytes].Count == 0
 			return units, nil
 		}
 		if u == nil || u.full(w.pos) {
@@ -163,6 +160,7 @@ func (t *textFile) Load(ctx context.Context, u *Unit, consume func(*cells.Record
 	if err != nil {
 		return err
 	}
+	valid := s.takes(l.buf) // one check of the unit is faster than one of each record
 	for i < len(l.buf) && (!u.excerpt || len(l.at) < u.Records) {
 		size, torn := t.sizeAt(l, u, i)
 		if size < 0 {
@@ -170,7 +168,10 @@ func (t *textFile) Load(ctx context.Context, u *Unit, consume func(*cells.Record
 		}
 		record := l.buf[i : i+size]
 		if !s.skips(record) {
-			col, msg := l.dec.add(t.text(s.trim(record)))
+			if !valid && !s.takes(record) {
+				return notUTF8(t.Path, u.Line+line)
+			}
+			col, msg := l.dec.add(s.trim(record))
 			if torn {
 				col, msg = -1, "a quote is never closed"
 			}
@@ -196,6 +197,12 @@ func (t *textFile) Load(ctx context.Context, u *Unit, consume func(*cells.Record
 		return where
 	}
 	return consume(r)
+}
+
+// notUTF8 refuses a whole file for one line. Skipping such lines as bad records would drop just the values with accents.
+func notUTF8(path string, line int) error {
+	return &fault.InputError{File: path, Line: line, Msg: "the text is not UTF-8: save the file as UTF-8, or name its encoding " +
+		"(such as windows-1252, shift_jis or utf-16le) with --encoding or data.encoding"}
 }
 
 // read reads the bytes of a unit.

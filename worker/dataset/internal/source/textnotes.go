@@ -2,9 +2,6 @@ package source
 
 import (
 	"bytes"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding/charmap"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 )
@@ -15,9 +12,6 @@ const linesUsual = 4
 // look notes what is unusual in a record that begins at a line and spans some.
 func (t *textFile) look(record []byte, line, spans int, skipped bool) {
 	s := t.dialect.syntax()
-	if s.normal && !utf8.Valid(record) {
-		t.note(fault.OddBytes, line, 1)
-	}
 	if spans > 1 && (spans > linesUsual || s.swallows(record)) {
 		t.note(fault.OddQuotes, line, int64(spans))
 	}
@@ -65,28 +59,6 @@ func (s *syntax) swallows(record []byte) bool {
 		}
 	}
 	return false
-}
-
-// text returns a record as UTF-8: bytes that are none are taken for windows-1252, which
-// is what programs write that do not write UTF-8 in western Europe and America. Whatever
-// is UTF-8 beside them stays. Where the job names an encoding, the file was decoded
-// before, and these bytes stand for what it could not read.
-func (t *textFile) text(record []byte) []byte {
-	if !t.dialect.syntax().normal || t.valid || utf8.Valid(record) {
-		return record
-	}
-	out := make([]byte, 0, 2*len(record))
-	for len(record) > 0 {
-		r, size := utf8.DecodeRune(record)
-		if r == utf8.RuneError && size == 1 {
-			if t.dialect.syntax().encoding == "" {
-				r = charmap.Windows1252.DecodeByte(record[0])
-			}
-		}
-		out = utf8.AppendRune(out, r)
-		record = record[size:]
-	}
-	return out
 }
 
 // Oddities returns what was unusual in a file of text when it was scanned.

@@ -84,7 +84,7 @@ func unionMembers(files []File, d job.Data) ([]string, error) {
 	lines := min(linesListed, max(linesMatched, 10*linesListed/len(files)))
 	var outer []string
 	for _, f := range files {
-		t, j := newJSONFile(f, d, members)
+		t, j := newJSONFile(f, members)
 		if err := j.list(t, lines); err != nil {
 			return nil, withFolderHint(f, d, err)
 		}

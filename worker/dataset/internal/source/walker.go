@@ -29,9 +29,10 @@ type syntax struct {
 	single bool
 	// header is the first line, which is there again where files were joined.
 	header []byte
-	// encoding is the one that the job names, or empty.
-	encoding string
 }
+
+// takes reports whether text is UTF-8. The first parsing rules take any bytes, which are part of their models' keys.
+func (s *syntax) takes(text []byte) bool { return !s.normal || utf8.Valid(text) }
 
 // end finds the end of the record at the start of buf.
 //
@@ -245,7 +246,7 @@ type walker struct {
 	pos  int64 // of buf[at] in the file
 	line int   // of the next record, from 1
 	torn bool  // about the record returned last
-	// plain says that the whole lines in buf are UTF-8 without quotes, which saves looking at each.
+	// plain says that the whole lines in buf have no quotes, which saves looking at each.
 	plain bool
 	// until, unless it is 0, is about where the reader will stop: little is read beyond it.
 	until int64
@@ -348,7 +349,7 @@ func (w *walker) fill() error {
 	got, err := io.ReadFull(w.in, room)
 	w.buf = w.buf[:n+got]
 	lines := w.buf[:bytes.LastIndexByte(w.buf, '\n')+1]
-	w.plain = !w.s.returns && !hasQuote(lines) && utf8.Valid(lines)
+	w.plain = !w.s.returns && !hasQuote(lines)
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		w.eof, err = true, nil
 	}
