@@ -97,11 +97,11 @@ func Columns(ctx context.Context, d job.Data) (all []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	files, err := prepareFiles(ctx, in, d, spread(found, filesForColumns))
+	files, err := source.PrepareAny(ctx, in, d, source.Spread(found, filesForColumns))
 	if err != nil {
 		return nil, err
 	}
-	if files = slices.DeleteFunc(files, isEmptyPart); format.Sparse() {
+	if files = slices.DeleteFunc(files, func(f source.File) bool { return f.IsEmptyPart() }); format.Sparse() {
 		return sparseColumns(ctx, d, files)
 	}
 	for _, f := range files {
@@ -120,8 +120,5 @@ func Columns(ctx context.Context, d job.Data) (all []string, err error) {
 	return slices.Compact(all), nil
 }
 
-// isEmptyPart reports whether a file is a compressed part without rows, which readers pass over.
-func isEmptyPart(f source.File) bool { return f.Size == 0 && !f.Found.Named }
-
 // readColumns returns the columns of the fields and the labels.
-func readColumns(d job.Data) []string { return append(fieldColumns(d), d.LabelColumns()...) }
+func readColumns(d job.Data) []string { return append(source.FieldColumns(d), d.LabelColumns()...) }

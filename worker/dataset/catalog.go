@@ -261,7 +261,7 @@ func (c *Catalog) encode(pieces bool) error {
 		}
 		if pieces {
 			r.Keys = slices.Clip(r.Keys)
-			c.Pieces = append(c.Pieces, new(block.Batch(r.Batch)))
+			c.Pieces = append(c.Pieces, new(r.Batch))
 			values = c.values.Another()
 			r = new(Records) // the piece keeps their memory
 		}

@@ -29,9 +29,9 @@ type Copier struct {
 // NewCopier opens the test files of d. There must be at least one column.
 func NewCopier(ctx context.Context, d job.Data, columns []string) (*Copier, error) {
 	c := &Copier{}
-	c.next, c.stop = iter.Pull2(Inventory{}.columnBatches(ctx, d, columns, func(s *Set, sources []source.Source) {
+	c.next, c.stop = iter.Pull2(Inventory{}.columnBatches(ctx, d, columns, func(opened *source.Texts) {
 		for i, name := range columns {
-			c.Fields = append(c.Fields, arrow.Field{Name: name, Type: source.CopyType(sources, 1+s.schema.Fields[i].Col), Nullable: true})
+			c.Fields = append(c.Fields, arrow.Field{Name: name, Type: source.CopyType(opened.Sources, 1+opened.Schema.Fields[i].Col), Nullable: true})
 		}
 	}))
 	var err error

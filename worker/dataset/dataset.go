@@ -206,7 +206,7 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	s.encoders.New = func() any { return encode.New(sc) }
 	s.alsoEncoders.New = s.encoders.New
 	s.background, s.stop = context.WithCancel(context.Background())
-	s.decoders = make(chan struct{}, 2*decoders()) // some wait for a store
+	s.decoders = make(chan struct{}, 2*source.Decoders()) // some wait for a store
 	return s, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
 // RawSample reads up to so many runs of rows, spread over the split. The batches have no crosses, and their numbers are neither
@@ -18,7 +19,7 @@ import (
 func (p *Split) RawSample(ctx context.Context, runs, rows int64) (sample []*Batch, err error) {
 	pieces := (p.Rows() + rows - 1) / rows
 	runs = min(runs, pieces)
-	return parallel.Map(int(runs), decoders(), func(i int) (*Batch, error) {
+	return parallel.Map(int(runs), source.Decoders(), func(i int) (*Batch, error) {
 		lo := int64(i) * pieces / runs * rows // as in the gate's other sample, so that both decode the same units
 		b := new(Batch)
 		return b, p.readRawBy(ctx, p.alone, b, lo, min(lo+rows, p.Rows()))
@@ -26,7 +27,7 @@ func (p *Split) RawSample(ctx context.Context, runs, rows int64) (sample []*Batc
 }
 
 // hashRawNumbers fills in RawNumbers, which tell records apart whose times have all drifted beyond the last edge.
-func (b *Batch) hashRawNumbers() {
+func hashRawNumbers(b *Batch) {
 	b.RawNumbers = b.RawNumbers[:0]
 	for r := range b.N {
 		var hash uint64

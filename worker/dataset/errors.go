@@ -16,7 +16,4 @@ var ErrRange = errors.New("rows out of range")
 // InputError is a fault in the data or in how the job describes it. File, Line and Column say where it is, Msg what
 // was expected. Line and Column count from 1, Column in bytes; 0 means that the format has no lines or that the whole
 // line is meant. Find it with errors.As.
-type InputError fault.InputError
-
-// Error returns "file:line:column: msg", without the parts that are unknown.
-func (e *InputError) Error() string { return (*fault.InputError)(e).Error() }
+type InputError = fault.InputError

@@ -18,6 +18,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
+	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
@@ -74,11 +75,10 @@ func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) 
 	if err = cmp.Or(err, checkMembers(d, columns, files)); err != nil {
 		return 0, err
 	}
-	s, sources, err := openTexts(ctx, d, columns, files)
+	opened, err := source.OpenTexts(ctx, d, columns, files, schema.Strict)
 	if err != nil {
 		return 0, err
 	}
-	defer s.Close() // read only
 	consume := func(r *cells.Records) (err error) {
 		broken := r.Broken
 		n := 0
@@ -90,7 +90,7 @@ func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) 
 			row := [len(roles)]string{2: "0"}
 			var rounded error
 			for c, role := range roleOf {
-				column := r.Rec.Column(1 + s.schema.Fields[c].Col)
+				column := opened.Column(r, c)
 				row[role] = cells.Shown(column, n)
 				if role < 2 && encode.RoundedCell(column, row[role]) && ids.Key(row[role]) != 0 {
 					rounded = fmt.Errorf("in column %q, %s", roles[role], encode.RoundedID)
@@ -111,8 +111,8 @@ func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) 
 		}
 		return err
 	}
-	for i := 0; i < len(sources) && err == nil; i++ {
-		err = source.ReadAll(ctx, sources[i], consume)
+	for i := 0; i < len(opened.Sources) && err == nil; i++ {
+		err = source.ReadAll(ctx, opened.Sources[i], consume)
 	}
 	return bad, err
 }

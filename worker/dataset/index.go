@@ -174,7 +174,7 @@ func (s *Set) indexInOrder(ctx context.Context, units []*unit, faults *faultLog)
 		units []*indexed
 		err   error // of the unit after those
 	}
-	threads, samples := decoders(), faults.samples()
+	threads, samples := source.Decoders(), faults.samples()
 	runs := min(len(units), threads*max(sharesEach, 1+len(units)/(threads*unitsRun)))
 	index := func(ctx context.Context, _, i int, run *indexedRun) error {
 		*run = indexedRun{}

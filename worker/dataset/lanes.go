@@ -94,7 +94,7 @@ func (o *Order) ReadEpoch(ctx context.Context, dst *Batch, seed, epoch uint64, l
 	if hi > end {
 		return fmt.Errorf("read rows [%d, %d) of %s, which are of two files in the order of time: %w", lo, hi, p.name, ErrRange)
 	}
-	block.Reset((*block.Batch)(dst), int(hi-lo), len(p.set.schema.Fields))
+	block.Reset(dst, int(hi-lo), len(p.set.schema.Fields))
 	g := p.gathers.Get().(*gather)
 	defer func() {
 		g.release()

@@ -82,12 +82,11 @@ func LookAt(ctx context.Context, d job.Data, split string, rows int) (*Table, er
 	if err := t.findColumns(files, d); err != nil {
 		return nil, err
 	}
-	s, sources, err := openTolerantTexts(ctx, d, t.Columns, files, schema.AbsentColumns)
+	opened, err := source.OpenTexts(ctx, d, t.Columns, files, schema.AbsentColumns)
 	if err != nil {
 		return nil, err
 	}
-	defer s.Close()
-	for i, src := range sources {
+	for i, src := range opened.Sources {
 		looked[i].src = src
 	}
 	if err := scanAll(ctx, looked); err != nil {
@@ -101,7 +100,7 @@ func LookAt(ctx context.Context, d job.Data, split string, rows int) (*Table, er
 		return nil, &InputError{File: files[0].Path, Msg: "there are no records in it"}
 	}
 	t.findPartial(looked, d)
-	if err := t.read(ctx, s, looked, min(rows, max(1, cellsMax/len(t.Columns)))); err != nil || len(t.Rows) == 0 {
+	if err := t.read(ctx, opened, looked, min(rows, max(1, cellsMax/len(t.Columns)))); err != nil || len(t.Rows) == 0 {
 		return nil, cmp.Or(err, t.Broken)
 	}
 	return t, nil
@@ -121,12 +120,12 @@ func filesToLookAt(ctx context.Context, in *place.Files, d job.Data, all []place
 			weights = append(weights, weight)
 		}
 	}
-	prepared, err := prepareFiles(ctx, in, d, some)
+	prepared, err := source.PrepareAny(ctx, in, d, some)
 	if err != nil {
 		return nil, nil, err
 	}
 	for i, f := range prepared {
-		if !isEmptyPart(f) {
+		if !f.IsEmptyPart() {
 			files = append(files, f)
 			looked = append(looked, lookedFile{File: f, weight: weights[i]})
 		}

@@ -35,12 +35,12 @@ type drawn struct {
 }
 
 // read takes about want records, of each file as many as it stands for.
-func (t *Table) read(ctx context.Context, s *Set, files []lookedFile, want int) error {
+func (t *Table) read(ctx context.Context, opened *source.Texts, files []lookedFile, want int) error {
 	all := t.drawings(files, want)
 	t.Rows = make([][]string, 0, min(int64(want), t.Total))
 	t.Stored = make([]string, len(t.Columns))
-	draw := func(ctx context.Context, _, i int, to *drawn) error { return all[i].draw(ctx, s, t.Columns, to) }
-	err := parallel.InOrder(ctx, len(all), decoders(), draw, func(_ int, d *drawn) error {
+	draw := func(ctx context.Context, _, i int, to *drawn) error { return all[i].draw(ctx, opened, t.Columns, to) }
+	err := parallel.InOrder(ctx, len(all), source.Decoders(), draw, func(_ int, d *drawn) error {
 		t.Rows = append(t.Rows, d.rows...)
 		t.Broken = cmp.Or(t.Broken, d.broken)
 		for c, stored := range d.stored { // a column has its type from the first file that gives it one
@@ -92,7 +92,7 @@ func (t *Table) drawings(files []lookedFile, want int) (chosen []drawing) {
 const drawnAtOnce = 128
 
 // draw decodes the unit. The drawing before it must have begun, because it waits for that.
-func (d drawing) draw(ctx context.Context, s *Set, columns []string, to *drawn) error {
+func (d drawing) draw(ctx context.Context, opened *source.Texts, columns []string, to *drawn) error {
 	*to = drawn{}
 	end := d.left - d.Records
 	wanted := -1 // not known yet
@@ -119,10 +119,10 @@ func (d drawing) draw(ctx context.Context, s *Set, columns []string, to *drawn) 
 			to.broken = firstBroken(r)
 		}
 		if to.stored == nil && good {
-			to.stored = s.storedTypes(r, columns, source.Lacks(d.Src))
+			to.stored = storedTypes(opened, r, columns, source.Lacks(d.Src))
 		}
 		for some := range slices.Chunk(records, drawnAtOnce) {
-			to.rows = s.appendTexts(to.rows, r, some)
+			to.rows = opened.AppendRows(to.rows, r, some)
 		}
 		return nil
 	})
@@ -154,13 +154,13 @@ func (d drawing) choose(r *cells.Records, wanted int) (records []int, good bool)
 }
 
 // storedTypes returns the type of each column, or the empty text where a record batch gives it none.
-func (s *Set) storedTypes(r *cells.Records, columns, absent []string) []string {
+func storedTypes(opened *source.Texts, r *cells.Records, columns, absent []string) []string {
 	types := make([]string, len(columns))
 	for c, name := range columns {
 		if slices.Contains(absent, name) {
 			continue
 		}
-		if stored := cells.StoredType(r.Rec.Column(1 + s.schema.Fields[c].Col).DataType()); stored.ID() != arrow.NULL {
+		if stored := cells.StoredType(opened.Column(r, c).DataType()); stored.ID() != arrow.NULL {
 			types[c] = stored.String()
 		}
 	}

@@ -91,7 +91,7 @@ func partitionFiles(all []place.File) (groups [][]int) {
 		}
 	}
 	for _, column := range slices.Sorted(maps.Keys(files)) {
-		for _, value := range spread(slices.SortedFunc(maps.Keys(files[column]), comparePartitions), partitionValuesMax) {
+		for _, value := range source.Spread(slices.SortedFunc(maps.Keys(files[column]), comparePartitions), partitionValuesMax) {
 			groups = append(groups, files[column][value])
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
 // The format of the servers' rows follows from how many values reach min_count. Those are a few in a hundred of a long tail, so
@@ -47,7 +48,7 @@ func splitBit(split int) int { return 1 << (split - 1) }
 
 // occurrences returns the occurrences of the fields that are no numbers, by their names.
 func (v *vocabulary) occurrences() map[string]occurrences {
-	counted, _ := parallel.Map(len(v.fields), decoders(), func(i int) (occurrences, error) { // never fails
+	counted, _ := parallel.Map(len(v.fields), source.Decoders(), func(i int) (occurrences, error) { // never fails
 		return v.fields[i].words.counted.occurrences(), nil
 	})
 	all := map[string]occurrences{}

@@ -246,7 +246,7 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 	s.parked.Clear()
 	s.anyOrder = job.FormatNamed(p.data.Format).Text && !slices.ContainsFunc(p.files, passFile.remote)
 	if s.anyOrder { // no decoder waits for a store
-		s.decoders = make(chan struct{}, decoders())
+		s.decoders = make(chan struct{}, source.Decoders())
 	}
 	for i, h := range x.Habits {
 		p.files[i].Follow(h)

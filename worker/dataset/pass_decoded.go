@@ -7,6 +7,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
 // decodedBlocks are those of a sole worker's first pass, which training need not decode again. The zero value keeps none.
@@ -54,7 +55,7 @@ func (d *decodedBlocks) hold(b *block.Block, sum xxh3.Uint128) bool {
 
 // give hands the units those of their blocks that were kept.
 func (d *decodedBlocks) give(units []*unit, to *cache) {
-	places, _ := parallel.Map(len(units), decoders(), func(i int) (spilled, error) { // never fails
+	places, _ := parallel.Map(len(units), source.Decoders(), func(i int) (spilled, error) { // never fails
 		if b := d.inMemory[units[i].sum]; b != nil && len(d.onDisk) > 0 { // the cache cannot hold all, and may drop this one too
 			return d.spill.keep(b), nil
 		}

@@ -99,7 +99,7 @@ func (p *Pass) begin(ctx context.Context, workers int, by string) (Round, error)
 		return Round{}, err
 	}
 	total := p.bytes()
-	pieceBytes := threadBytes * int64(max(2, decoders()))
+	pieceBytes := threadBytes * int64(max(2, source.Decoders()))
 	each := min(max(total/int64(workers)/pieceBytes, 1), piecesEach, int64(max(1, piecesMax/workers)))
 	st := &passState{Key: p.key, By: by, Alone: workers == 1, Pieces: workers * int(each), Files: make([]struct{ Layout *source.Layout }, len(p.files))}
 	tasks := make([]task, st.Pieces)

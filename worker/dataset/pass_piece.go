@@ -38,7 +38,7 @@ func (p *Pass) Piece(ctx context.Context, piece []byte) (found []byte, failed bo
 		err = p.scanAll(ctx, t.Scans, r)
 	}
 	if bad := (*InputError)(nil); errors.As(err, &bad) {
-		r.Fault, failed, err = (*fault.InputError)(bad), true, nil
+		r.Fault, failed, err = bad, true, nil
 	}
 	return encodeGob(r), failed, err
 }
@@ -88,7 +88,7 @@ func (p *Pass) decodeRuns(ctx context.Context, runs []run, r *result) (tooBad bo
 		p.files[run.File].Follow(run.Habits)
 	}
 	values, counted, surveyed := newSampledVocabulary(p.set), newCensuses(), new(surveys)
-	shares := p.sharesOf(runs, decoders())
+	shares := p.sharesOf(runs, source.Decoders())
 	decode := func(ctx context.Context, _, i int, d *runDecoder) error {
 		*d = runDecoder{pass: p, values: values, counted: counted, surveyed: surveyed}
 		for n := 0; n < len(shares[i]) && d.err == nil; n++ {
@@ -107,7 +107,7 @@ func (p *Pass) decodeRuns(ctx context.Context, runs []run, r *result) (tooBad bo
 		}
 		return d.err
 	}
-	if err := parallel.InOrder(ctx, len(shares), decoders(), decode, takeIn); err == errTooBad {
+	if err := parallel.InOrder(ctx, len(shares), source.Decoders(), decode, takeIn); err == errTooBad {
 		return true, nil
 	} else if err != nil {
 		return false, err

@@ -1,15 +1,10 @@
 package dataset
 
-import (
-	"github.com/fathom-train/fathom/compute/parallel"
-	"github.com/fathom-train/fathom/worker/dataset/internal/source"
-)
+import "github.com/fathom-train/fathom/worker/dataset/internal/source"
 
 // The units of a piece are divided into shares, each of which one thread decodes in order.
 
 const (
-	// decodersMax bounds the threads that decode at a time, because each holds several times the text of a unit.
-	decodersMax = 16
 	// sharesEach is how many shares a thread gets where they cost little to begin, so that the threads end together.
 	sharesEach = 4
 	// A share of a Parquet or Arrow file begins by reading dictionaries, and one of a file in a store with new requests. They
@@ -17,13 +12,10 @@ const (
 	tableUnitsMin, remoteTextUnitsMin, remoteTableUnitsMin = 4, runUnits, 4 * runUnits
 )
 
-// decoders returns how many threads decode units side by side.
-func decoders() int { return parallel.Cores(decodersMax) }
-
 // DecodingBytes is about how much memory the threads of a worker take while they decode records of so many values.
 func DecodingBytes(values int) uint64 {
 	const valueBytes = 64 // its text, three times over, and its key on the way to a block
-	return uint64(decoders()) * source.BlockRows * uint64(values) * valueBytes
+	return uint64(source.Decoders()) * source.BlockRows * uint64(values) * valueBytes
 }
 
 // sharesOf divides the runs of a piece for so many threads.

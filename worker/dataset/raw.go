@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/random"
-	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
@@ -133,7 +132,7 @@ func (m *Mixer) Append(dst *Records, r *Raw, row int, other *Raw, otherRow int, 
 	}
 	for f, column := range m.ofField {
 		from, at := source(column)
-		appendFields(&dst.Batch, from, at, f, f+1)
+		dst.AppendFields(from, at, f, f+1)
 	}
 	for i, column := range m.ofDense {
 		from, at := source(column)
@@ -145,6 +144,6 @@ func (m *Mixer) Append(dst *Records, r *Raw, row int, other *Raw, otherRow int, 
 // Finish turns the records that a Mixer has appended into those that the model sees.
 func (r *Raw) Finish(dst *Records) {
 	r.fixed.apply(&dst.Batch)
-	r.derived.Apply((*block.Batch)(&dst.Batch))
+	r.derived.Apply(&dst.Batch)
 	r.numbers.apply(&dst.Batch)
 }

@@ -36,7 +36,7 @@ func Recognise(ctx context.Context, d job.Data) (job.Data, error) {
 	if len(all) == 0 {
 		return d, &InputError{Msg: "there are no files to look at"}
 	}
-	files, err := prepareFiles(ctx, in, d, []place.File{telling(all)})
+	files, err := source.PrepareAny(ctx, in, d, []place.File{telling(all)})
 	if err != nil {
 		return d, err
 	}
@@ -242,20 +242,19 @@ func peek(ctx context.Context, f source.File, d job.Data) (p peeked, err error) 
 	}
 	names, _ = nameable(names)
 	f.Head = true
-	s, sources, err := openTexts(ctx, d, names, []source.File{f})
+	opened, err := source.OpenTexts(ctx, d, names, []source.File{f}, schema.Strict)
 	if err != nil {
 		return p, err
 	}
-	defer s.Close()
-	units, err := sources[0].Scan(ctx)
+	units, err := opened.Sources[0].Scan(ctx)
 	if err != nil || len(units) == 0 {
 		return p, err
 	}
-	err = eachRecordOf(ctx, cmp.Or(units[0].Excerpt(0, peekRows), units[0]), func(r *cells.Records, n int, bad bool) bool {
+	err = cmp.Or(units[0].Excerpt(0, peekRows), units[0]).EachRecord(ctx, func(r *cells.Records, n int, bad bool) bool {
 		if bad {
 			p.broken, p.first = p.broken+1, cmp.Or(p.first, firstBroken(r))
 		}
-		p.rows = append(p.rows, s.textsOf(r, n))
+		p.rows = append(p.rows, opened.Row(r, n))
 		return len(p.rows) < peekRows
 	})
 	return p, err
@@ -294,7 +293,7 @@ func SparseFields(ctx context.Context, d job.Data) ([]job.Field, error) {
 	}
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
-	files, err := someFiles(ctx, in, d, schema.SplitNames[0], d.Train, 16)
+	files, err := source.SomeFiles(ctx, in, d, schema.SplitNames[0], d.Train, 16)
 	if err != nil {
 		return nil, err
 	}

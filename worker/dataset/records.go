@@ -77,8 +77,8 @@ func (v *Values) Take(r *Records, n int) {
 		r.takeLists(fields, v.fields)
 		return
 	}
-	block.Reset((*block.Batch)(&r.Batch), n, len(fields))
-	block.Lengthen((*block.Batch)(&r.Batch))
+	block.Reset(&r.Batch, n, len(fields))
+	block.Lengthen(&r.Batch)
 	r.Labels = r.Labels[:0]
 	for i := range fields {
 		c, keys := &fields[i], r.Keys[min(i, len(r.Keys)):]

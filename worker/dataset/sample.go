@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"iter"
 	"log/slog"
 	"math"
 
@@ -60,7 +59,7 @@ func (s *Sampler) Close() error { return s.set.Close() }
 // Sample is some records of a split, in memory.
 type Sample struct {
 	set *Set
-	raw block.Batch // of the fields that read a column
+	raw Batch // of the fields that read a column
 	// Whole reports whether these are all records of the split.
 	Whole bool
 }
@@ -110,7 +109,7 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 	ahead := func(ctx context.Context, _, i int, to *decoded) error {
 		return decode(ctx, i, partOf(i, firstKeep), to)
 	}
-	err = parallel.InOrder(ctx, taken, decoders(), ahead, func(i int, d *decoded) error {
+	err = parallel.InOrder(ctx, taken, source.Decoders(), ahead, func(i int, d *decoded) error {
 		if u := partOf(i, keep); u.Records != d.records { // the sample has been halved meanwhile
 			if err := decode(ctx, i, u, d); err != nil {
 				return err
@@ -140,7 +139,7 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 	if err != nil {
 		return nil, err
 	}
-	s.set.fixed.apply((*Batch)(&out.raw))
+	s.set.fixed.apply(&out.raw)
 	return out, nil
 }
 
@@ -160,7 +159,7 @@ func (s *Sampler) unitsOf(ctx context.Context, split string, some bool) (all []*
 	case d.Format == job.FormatSynthetic:
 		err = s.set.addSynthetic(d, sources)
 	case some && (d.Holdout == nil || d.Holdout.Random() && d.IdentifiedBy() != job.ByPosition):
-		files, err = someFiles(ctx, s.set.files, d, split, patterns, 4*filesLooked)
+		files, err = source.SomeFiles(ctx, s.set.files, d, split, patterns, 4*filesLooked)
 	default:
 		files, err = source.Resolve(ctx, s.set.files, d, split, patterns)
 	}
@@ -197,33 +196,13 @@ func (s *Sample) All() *Batch {
 			all.Fields, all.Keys, all.Weights, all.Offsets = len(p.Fields), nil, nil, nil
 			p.Write(&all, &s.raw)
 		}
-		return (*Batch)(&all)
+		return &all
 	}
 	rows := make([]int, s.raw.N)
 	for r := range rows {
 		rows[r] = r
 	}
 	return s.Batch(rows)
-}
-
-// Pieces yields all records as the model sees them, few enough at a time to stay in a near cache. Each piece replaces the last.
-func (s *Sample) Pieces() iter.Seq[*Batch] {
-	const rows = 256
-	return func(yield func(*Batch) bool) {
-		from, piece := (*Batch)(&s.raw), new(Batch)
-		for lo := 0; lo < from.N; lo += rows {
-			block.Reset((*block.Batch)(piece), rows, from.Fields)
-			piece.N = 0
-			for r := lo; r < min(lo+rows, from.N); r++ {
-				piece.AppendMixed(from, r, from, r, nil)
-			}
-			s.set.derived.Apply((*block.Batch)(piece))
-			s.set.numbers.apply(piece)
-			if !yield(piece) {
-				return
-			}
-		}
-	}
 }
 
 // Subset returns a sample of some of the records. They lie close together in it, so it is quicker to read many times.
@@ -237,12 +216,12 @@ func (s *Sample) Batch(rows []int) *Batch { return s.Mixed(rows, nil, "") }
 func (s *Sample) Mixed(rows, donors []int, column string) *Batch {
 	b := s.pick(rows, donors, column)
 	s.set.derived.Apply(b)
-	s.set.numbers.apply((*Batch)(b))
-	return (*Batch)(b)
+	s.set.numbers.apply(b)
+	return b
 }
 
-func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
-	from, to := (*Batch)(&s.raw), new(block.Batch)
+func (s *Sample) pick(rows, donors []int, column string) *Batch {
+	from, to := &s.raw, new(Batch)
 	reserve(to, len(rows), len(from.Keys), from.N)
 	block.Reset(to, len(rows), from.Fields)
 	var donated []int
@@ -256,7 +235,7 @@ func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
 		donors = rows
 	}
 	for i, r := range rows {
-		(*Batch)(to).AppendMixed(from, r, from, donors[i], donated)
+		to.AppendMixed(from, r, from, donors[i], donated)
 		for _, in := range s.set.schema.Dense {
 			if in.Column == column {
 				copy(to.Dense[i*s.set.schema.DenseSize+in.At:][:in.Size], from.DenseOf(donors[i], donors[i]+1)[in.At:])
@@ -267,7 +246,7 @@ func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
 }
 
 // reserve makes room in an empty batch for n records like some that have so many values. With lists, it would grow several times.
-func reserve(b *block.Batch, n, values, records int) {
+func reserve(b *Batch, n, values, records int) {
 	most := min(n*values/max(1, records), sampleValues)
 	most += most / 32
 	b.Keys = huge.Make[shard.Key](most)[:0]

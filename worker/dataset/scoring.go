@@ -49,20 +49,20 @@ func VisitTest(ctx context.Context, d job.Data, log *slog.Logger, visit func(*Ba
 
 // show hands the records of a block to the set's visitor.
 func (s *Set) show(b *block.Block) error {
-	batch := new(block.Batch)
+	batch := new(Batch)
 	for lo := 0; lo < b.Rows; lo += visitRows {
 		block.Reset(batch, min(visitRows, b.Rows-lo), b.Fields)
 		for r := range batch.N {
 			b.AppendRow(batch, lo+r)
 		}
 		if s.derived != nil || len(batch.Dense) > 0 {
-			(*Batch)(batch).hashRawNumbers()
+			hashRawNumbers(batch)
 		}
-		s.fixed.apply((*Batch)(batch))
-		if err := s.deliver((*Batch)(batch)); err != nil {
+		s.fixed.apply(batch)
+		if err := s.deliver(batch); err != nil {
 			return err
 		}
-		s.visit((*Batch)(batch))
+		s.visit(batch)
 	}
 	return nil
 }

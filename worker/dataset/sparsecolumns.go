@@ -22,7 +22,7 @@ const (
 // lacks, and the features that only a field with their key would read, as paths such as *.77.
 func sparseColumns(ctx context.Context, d job.Data, files []source.File) ([]string, error) {
 	names := map[string]bool{}
-	for _, column := range fieldColumns(d) {
+	for _, column := range source.FieldColumns(d) {
 		names[column] = true
 	}
 	holders := map[uint64]sparseHolder{}

@@ -99,19 +99,19 @@ func (p *Split) readRawBy(ctx context.Context, fetch fetcher, dst *Batch, lo, hi
 	if err := p.check(lo, hi); err != nil {
 		return err
 	}
-	block.Reset((*block.Batch)(dst), int(hi-lo), len(p.set.schema.Fields))
+	block.Reset(dst, int(hi-lo), len(p.set.schema.Fields))
 	for i := sort.Search(len(p.units), func(i int) bool { return p.start[i+1] > lo }); lo < hi; i++ {
 		b, err := fetch(ctx, i)
 		if err != nil {
 			return fmt.Errorf("read rows of %s: %w", p.name, err)
 		}
 		for end := min(hi, p.start[i+1]); lo < end; lo++ {
-			b.AppendRow((*block.Batch)(dst), int(lo-p.start[i]))
+			b.AppendRow(dst, int(lo-p.start[i]))
 		}
 	}
 	for r, group := range dst.Groups {
 		if group == uint64(p.set.schema.Group.Hash.Missing()) { // all guests together would be one large group
-			dst.Groups[r] = ungrouped<<ungroupedShift | uint64(hi-int64(dst.N-r))
+			dst.Groups[r] = block.OwnGroup(hi - int64(dst.N-r))
 		}
 	}
 	return nil
@@ -124,7 +124,7 @@ func (p *Split) ReadEpoch(ctx context.Context, dst *Batch, seed, epoch uint64, l
 	if err := p.check(lo, hi); err != nil {
 		return err
 	}
-	block.Reset((*block.Batch)(dst), int(hi-lo), len(p.set.schema.Fields))
+	block.Reset(dst, int(hi-lo), len(p.set.schema.Fields))
 	if lo == hi {
 		return p.set.deliver(dst)
 	}
@@ -245,19 +245,19 @@ func (g *gather) fill(dst *Batch) {
 			if n+indexAhead < len(g.rows) {
 				g.prefetch(g.rows[n+indexAhead], g.rows[n+keysAhead])
 			}
-			g.blocks[at.place].AppendRow((*block.Batch)(dst), int(at.row))
+			g.blocks[at.place].AppendRow(dst, int(at.row))
 		}
 		return
 	}
 	// Where a row goes is known. Block after block, the different values of one stay in the
 	// processor's cache.
 	g.sort()
-	block.Lengthen((*block.Batch)(dst))
+	block.Lengthen(dst)
 	for n, i := range g.order {
 		if n+indexAhead < len(g.order) {
 			g.prefetch(g.rows[g.order[n+indexAhead]], g.rows[g.order[n+keysAhead]])
 		}
-		g.blocks[g.rows[i].place].SetRow((*block.Batch)(dst), int(i), int(g.rows[i].row))
+		g.blocks[g.rows[i].place].SetRow(dst, int(i), int(g.rows[i].row))
 	}
 }
 

@@ -20,18 +20,6 @@ import (
 // A sample of a time column has about timesSampled values, from at most timeParts files and as many units.
 const timesSampled, timeParts = 4096, 32
 
-// spread returns up to n elements at even distances, including the first and the last.
-func spread[T any](all []T, n int) []T {
-	if len(all) <= n {
-		return all
-	}
-	some := make([]T, n)
-	for i := range some {
-		some[i] = all[i*(len(all)-1)/(n-1)]
-	}
-	return some
-}
-
 // sampleColumn returns some values of a column of the training files, without the missing ones. Every worker finds the same.
 func (v Inventory) sampleColumn(ctx context.Context, d job.Data, column string) (texts []string, err error) {
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
@@ -40,24 +28,23 @@ func (v Inventory) sampleColumn(ctx context.Context, d job.Data, column string) 
 	if err != nil {
 		return nil, err
 	}
-	files, err := prepareFiles(ctx, in, d, spread(found, timeParts))
+	files, err := source.PrepareAny(ctx, in, d, source.Spread(found, timeParts))
 	if err != nil {
 		return nil, err
 	}
-	s, sources, err := openTolerantTexts(ctx, d, []string{column}, files, schema.AnyFormat)
+	opened, err := source.OpenTexts(ctx, d, []string{column}, files, schema.AnyFormat)
 	if err != nil {
 		return nil, err
 	}
-	defer s.Close()
 	var units []*source.Unit
-	for _, src := range sources {
+	for _, src := range opened.Sources {
 		own, err := v.scan(ctx, src)
 		if err != nil {
 			return nil, err
 		}
 		units = append(units, own...)
 	}
-	units = spread(units, timeParts)
+	units = source.Spread(units, timeParts)
 	records := 0
 	for _, u := range units {
 		records += u.Records
@@ -65,10 +52,10 @@ func (v Inventory) sampleColumn(ctx context.Context, d job.Data, column string) 
 	every := max(1, records/timesSampled)
 	read := 0
 	for _, u := range units {
-		err := eachRecordOf(ctx, u, func(r *cells.Records, n int, bad bool) bool {
+		err := u.EachRecord(ctx, func(r *cells.Records, n int, bad bool) bool {
 			read++
 			if read%every == 0 && !bad {
-				texts = append(texts, strings.TrimSpace(s.textsOf(r, n)[0]))
+				texts = append(texts, strings.TrimSpace(opened.Row(r, n)[0]))
 			}
 			return true
 		})

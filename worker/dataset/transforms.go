@@ -110,7 +110,7 @@ func (s *Set) Fits() []job.Fit { return s.fits }
 
 // deliver turns a batch of the fields that were read into one of the model's.
 func (s *Set) deliver(dst *Batch) error {
-	s.derived.Apply((*block.Batch)(dst))
+	s.derived.Apply(dst)
 	s.numbers.apply(dst)
 	dst.Items = s.items
 	if len(dst.Keys) > math.MaxInt32 { // the offsets would not fit

@@ -43,7 +43,7 @@ type threadTowers func(ctx context.Context, thread int, b *dataset.Batch) ([]flo
 // itemVectors is ItemVectors on several threads.
 func itemVectors(ctx context.Context, items *dataset.Items, threads int, towers threadTowers) (all []float32, err error) {
 	err = parallel.InOrder(ctx, len(items.Pieces), threads, func(ctx context.Context, thread, i int, vectors *[]float32) error {
-		both, err := towers(ctx, thread, (*dataset.Batch)(items.Pieces[i]))
+		both, err := towers(ctx, thread, items.Pieces[i])
 		if err != nil {
 			return err
 		}

@@ -75,3 +75,71 @@ func Rows(matrix []float32, n, lo, hi int) []float32 {
 	width := len(matrix) / n
 	return matrix[lo*width : hi*width]
 }
+
+// Truth returns the labels that a model.Head takes, of samples lo to hi.
+func (b *Batch) Truth(lo, hi int) []float32 {
+	if len(b.Targets) == 0 {
+		return b.Labels[lo:hi]
+	}
+	return Rows(b.Targets, b.N, lo, hi)
+}
+
+// Weight returns a sample's weight, which is 1 if the job has no weights.
+func (b *Batch) Weight(sample int) float32 {
+	if len(b.Samples) == 0 {
+		return 1
+	}
+	return b.Samples[sample]
+}
+
+// Split.Read gives a record without a group one of its own: the number of its row, below bits that hardly any hash has.
+const ungrouped, ungroupedShift = 1<<28 - 1, 36
+
+// OwnGroup returns the group of a row that has no value in the column of the groups.
+func OwnGroup(row int64) uint64 { return ungrouped<<ungroupedShift | uint64(row) }
+
+// Ungrouped reports whether a sample from Split.Read has no value in the column of the groups.
+func (b *Batch) Ungrouped(sample int) bool { return b.Groups[sample]>>ungroupedShift == ungrouped }
+
+// Relative divides the weights of the samples by a mean weight.
+func (b *Batch) Relative(mean float64) {
+	for i, w := range b.Samples {
+		b.Samples[i] = float32(float64(w) / mean)
+	}
+}
+
+// DenseOf returns the dense inputs of samples lo to hi.
+func (b *Batch) DenseOf(lo, hi int) []float32 { return Rows(b.Dense, b.N, lo, hi) }
+
+// Values returns the keys that a sample has in a field.
+func (b *Batch) Values(sample, field int) []shard.Key {
+	at := sample*b.Fields + field
+	return b.Keys[b.Offsets[at]:b.Offsets[at+1]]
+}
+
+// AppendMixed appends a sample of another batch. In the donated fields, which are ascending, it gets the values of a donor's sample
+// instead: this is the shuffle of permutation importance. b.Offsets must begin with 0.
+func (b *Batch) AppendMixed(from *Batch, sample int, donor *Batch, donorSample int, donated []int) {
+	b.N, b.Labels, b.Dense = b.N+1, append(b.Labels, from.Labels[sample]), append(b.Dense, from.DenseOf(sample, sample+1)...)
+	b.Targets = append(b.Targets, Rows(from.Targets, from.N, sample, sample+1)...)
+	b.Samples = append(b.Samples, Rows(from.Samples, from.N, sample, sample+1)...)
+	next := 0
+	for _, f := range donated {
+		b.AppendFields(from, sample, next, f)
+		b.AppendFields(donor, donorSample, f, f+1)
+		next = f + 1
+	}
+	b.AppendFields(from, sample, next, from.Fields)
+}
+
+// AppendFields appends the values that a record of another batch has in the fields [lo, hi).
+func (b *Batch) AppendFields(from *Batch, record, lo, hi int) {
+	offsets := from.Offsets[record*from.Fields:]
+	ends, shift := b.Offsets, int32(len(b.Keys))-offsets[lo]
+	for _, end := range offsets[lo+1 : hi+1] {
+		ends = append(ends, end+shift)
+	}
+	b.Offsets = ends
+	b.Keys = append(b.Keys, from.Keys[offsets[lo]:offsets[hi]]...)
+	b.Weights = append(b.Weights, from.Weights[offsets[lo]:offsets[hi]]...)
+}

@@ -4,7 +4,6 @@ package fault
 
 import (
 	"fmt"
-	"reflect"
 	"strings"
 
 	"github.com/fathom-train/fathom/proto/text"
@@ -39,17 +38,6 @@ func (e *InputError) Error() string {
 	}
 	b.WriteString(e.Msg)
 	return b.String()
-}
-
-// As lets errors.As find the error as a dataset.InputError, the public type with the same members, which this package
-// cannot import.
-func (e *InputError) As(target any) bool {
-	to, v := reflect.ValueOf(target).Elem(), reflect.ValueOf(e)
-	if !v.CanConvert(to.Type()) {
-		return false
-	}
-	to.Set(v.Convert(to.Type()))
-	return true
 }
 
 // Caused is an InputError that is not about the content of a file. Cause is one of those in package job.

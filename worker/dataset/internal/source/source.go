@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
@@ -41,6 +42,12 @@ func OpenAll(files []File, d job.Data, s *schema.Schema) (sources []Source, err 
 	}
 	return sources, err
 }
+
+// decodersMax bounds the threads that decode at a time, because each holds several times the text of a unit.
+const decodersMax = 16
+
+// Decoders returns how many threads decode units side by side.
+func Decoders() int { return parallel.Cores(decodersMax) }
 
 // ReadAll calls consume for all record batches of a source, in order.
 func ReadAll(ctx context.Context, src Source, consume func(*cells.Records) error) error {
