@@ -26,6 +26,7 @@ import (
 	shards "github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/tracing"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
@@ -75,7 +76,7 @@ type Agent struct {
 	// folders had the data that were opened last. They belong to the task under way.
 	folders []string
 	// snapshot is that of the job in the report, or nil. Only the first orders have it. It changes between tasks.
-	snapshot dataset.Snapshot
+	snapshot discovery.Snapshot
 
 	// mu guards the report.
 	mu     sync.Mutex

@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
 // reportSnapshot lists the files of a job for the coordinator, whose next order has the list that counts.
 func (a *Agent) reportSnapshot(ctx context.Context, j *job.Job) error {
-	snapshot, err := dataset.TakeSnapshot(ctx, a.dataOf(j), a.log)
+	snapshot, err := discovery.TakeSnapshot(ctx, a.dataOf(j), a.log)
 	if err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func (a *Agent) reportSnapshot(ctx context.Context, j *job.Job) error {
 // otherData is the error of data that can be read, but are not those that the job began with.
 type otherData struct {
 	difference string
-	// state is dataset.StateOfFiles from before they were read, or empty.
+	// state is discovery.StateOfFiles from before they were read, or empty.
 	state string
 }
 
@@ -44,7 +44,7 @@ func (s *assignment) openOwn(ctx context.Context, spec *job.Job) error {
 		d := a.dataOf(spec)
 		var err error
 		if s.refused != nil {
-			if state, err = dataset.StateOfFiles(ctx, d); err != nil {
+			if state, err = discovery.StateOfFiles(ctx, d); err != nil {
 				return err
 			}
 			if state == s.refused.state {
@@ -54,7 +54,7 @@ func (s *assignment) openOwn(ctx context.Context, spec *job.Job) error {
 		if s.data, err = a.open(ctx, s.order.GetJob(), spec); err != nil {
 			return err
 		}
-		s.data.difference = dataset.Difference(ctx)
+		s.data.difference = discovery.Difference(ctx)
 		a.folders = slices.DeleteFunc(foldersOf(d.Root, d.Train), vacant)
 	}
 	if want == "" || want == s.data.Digest() {

@@ -12,7 +12,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
 // reopenPause is between two attempts to open the data.
@@ -30,7 +30,7 @@ func (s *assignment) persist(ctx context.Context) error {
 	a, begun := s.agent, s.order.GetDataDigest() != ""
 	ctx = bucket.Confine(a.snapshot.Pin(ctx), s.order.GetFence())
 	if files := s.order.GetFiles(); len(files) > 0 {
-		ctx, _ = dataset.WithListing(ctx, files)
+		ctx, _ = discovery.WithListing(ctx, files)
 	}
 	folders := foldersOf(a.dataOf(spec).Root, spec.Spec.Data.Train)
 	for {
@@ -44,7 +44,7 @@ func (s *assignment) persist(ctx context.Context) error {
 		}
 		// Data that other workers have opened are sound, whatever this one finds in their place.
 		unmounted := s.data == nil && (begun || slices.ContainsFunc(folders, a.lost))
-		if ctx.Err() != nil || dataset.Expired(err) || !unmounted && !bucket.Passing(err, begun) {
+		if ctx.Err() != nil || discovery.Expired(err) || !unmounted && !bucket.Passing(err, begun) {
 			return err
 		}
 		if d := s.release(); d != nil { // its files may be of a mount that is gone

@@ -18,7 +18,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/cli/internal/processes"
 	"github.com/fathom-train/fathom/cmd/internal/show/runs"
 	"github.com/fathom-train/fathom/cmd/internal/train"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
@@ -130,7 +130,7 @@ func markStarted(a *app.App, c *cobra.Command, started *bool) {
 				return err
 			}
 			if group := topOf(cmd).GroupID; (group == "use" || group == "inspect") && c.Name() != "serve" {
-				a.Looking = dataset.HoldVersions(cmd.Context())
+				a.Looking = discovery.HoldVersions(cmd.Context())
 				cmd.SetContext(a.Looking)
 			}
 			return work(cmd, args)

@@ -17,7 +17,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
 // troublePatience is how long --once lets a follower try to get past its trouble. The next run goes on from there.
@@ -75,7 +75,7 @@ func tellCaughtUp(ctx context.Context, a *app.App, f *proto.Follower, j *job.Job
 		return fault.Input(fmt.Errorf("there is no model yet, and no file to train on in %s", strings.Join(j.Spec.Data.Train, ", ")))
 	}
 	stands := keepStanding(ctx, a, f)
-	table, err := dataset.TakeSurvey(ctx, j.Spec.Data)
+	table, err := discovery.TakeSurvey(ctx, j.Spec.Data)
 	if err != nil {
 		return err
 	}

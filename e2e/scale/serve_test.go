@@ -21,6 +21,7 @@ import (
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/untrained"
 )
 
@@ -28,15 +29,15 @@ import (
 func untrainedWith(t *testing.T, ids int) string {
 	j, err := job.Parse("job.yaml", fmt.Appendf(nil, followedJob, ".", 2000, "{}"), nil)
 	must(t, err)
-	v, err := dataset.NewValues(j.Spec.Data)
+	v, err := request.NewValues(j.Spec.Data)
 	must(t, err)
 	dir := filepath.Join(t.TempDir(), "model")
 	_, err = untrained.Write(t.Context(), dir, j, func(yield func(*dataset.Batch) bool) {
-		var r dataset.Records
+		var r request.Records
 		for from, more := 0, true; from < ids && more; from += 1000 {
 			v.Reset()
 			for i := range 10 * 1000 {
-				must(t, v.Add(i%10, dataset.Int(int64(from+i/10))))
+				must(t, v.Add(i%10, request.Int(int64(from+i/10))))
 			}
 			v.Take(&r, 1000)
 			more = yield(&r.Batch)

@@ -13,7 +13,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
@@ -52,7 +52,7 @@ func (w *Worker) Score(ctx context.Context, e *proto.RemoteTask, root string) er
 		w.timers = []*time.Timer{time.AfterFunc(taskGap, w.stop), time.AfterFunc(min(max(w.busy, idleMin), idleMax), w.Free)}
 	}()
 	return trained.WithCheckpoint(ctx, e.GetCheckpoint(), func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
-		ctx := dataset.Snapshot(from.Snapshot).Pin(ctx)
+		ctx := discovery.Snapshot(from.Snapshot).Pin(ctx)
 		if err := w.turnTo(ctx, location, root, from.StateHash); err != nil {
 			return err
 		}

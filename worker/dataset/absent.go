@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // The files of a table differ: columns are added and dropped, and the exporting program changes. A first training reads a
@@ -111,7 +112,7 @@ func Columns(ctx context.Context, d job.Data) (all []string, err error) {
 		}
 		all = append(all, names...)
 	}
-	keys, err := keyColumns(ctx, d, all)
+	keys, err := preview.KeyColumns(ctx, d, all)
 	if err != nil && !errors.As(err, new(*InputError)) { // the training reports those
 		return nil, err
 	}

@@ -2,14 +2,10 @@ package dataset
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 )
 
 // day returns a file with a header and 1,500 records, for which record is the format of a label and two numbers.
@@ -79,29 +75,5 @@ func TestWhatNoJobReads(t *testing.T) {
 	d := filesOf(t, "csv", map[string]string{"train": lackingDay})
 	if _, err := OpenScoring(t.Context(), d.Only("--data", "train"), "test", quiet()); err == nil || !strings.Contains(err.Error(), `no column "b"`) {
 		t.Errorf("files to score that lack a feature: %v", err)
-	}
-}
-
-func TestASampleOfFilesStandsForAllPartitions(t *testing.T) {
-	var all []place.File
-	for _, country := range []string{"DE", "FR", "LI", "US"} {
-		for day := range 400 {
-			f := place.File{Size: 1000, Partitions: []place.Partition{{Column: "country", Value: country}, {Column: "day", Value: fmt.Sprint(day)}}}
-			if country == "LI" {
-				f.Size = 1
-			}
-			all = append(all, f)
-		}
-	}
-	slices.Reverse(all[1200:]) // the last file is not the newest
-	bytes := map[string]float64{}
-	for i, weight := range fileWeights(all, 32) {
-		for _, p := range all[i].Partitions {
-			bytes[p.Value] += weight * float64(all[i].Size)
-		}
-	}
-	about := cmp.Comparer(func(a, b float64) bool { return max(a, b) < 1.2*min(a, b) })
-	if !cmp.Equal([]float64{bytes["DE"], bytes["FR"], bytes["US"]}, []float64{4e5, 4e5, 4e5}, about) || bytes["LI"] == 0 || bytes["399"] == 0 {
-		t.Errorf("the sample stands for these bytes: %v", bytes)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 var ageField = job.Field{Name: "age", Column: "published", Until: "shown", Type: "numeric"}
@@ -51,36 +52,36 @@ func TestAnAgeIsExactInEverySpelling(t *testing.T) {
 
 func TestAnAgeJoinsTheContextAndTheCandidates(t *testing.T) {
 	t.Parallel()
-	v, err := NewValues(newest("csv", ageField))
+	v, err := request.NewValues(newest("csv", ageField))
 	if err != nil {
 		t.Fatal(err)
 	}
-	now, nan := Text([]byte("2027-01-03 13:05:10")), math.NaN()
+	now, nan := request.Text([]byte("2027-01-03 13:05:10")), math.NaN()
 	for _, c := range []struct {
-		published, shown []Value
+		published, shown []request.Value
 		want             []float64
 		shared           int
 	}{
-		{[]Value{Int(1798981500), Float(1798981509000, 64), {}}, []Value{now}, []float64{10, 1, nan}, 0},
-		{[]Value{Int(1798981500)}, []Value{now, Int(1798981501), now}, []float64{10, 1, 10}, 0},
-		{[]Value{Int(1798981500)}, []Value{now}, []float64{10, 10, 10}, 1},
-		{[]Value{now, now, now}, nil, []float64{nan, nan, nan}, 0},
+		{[]request.Value{request.Int(1798981500), request.Float(1798981509000, 64), {}}, []request.Value{now}, []float64{10, 1, nan}, 0},
+		{[]request.Value{request.Int(1798981500)}, []request.Value{now, request.Int(1798981501), now}, []float64{10, 1, 10}, 0},
+		{[]request.Value{request.Int(1798981500)}, []request.Value{now}, []float64{10, 10, 10}, 1},
+		{[]request.Value{now, now, now}, nil, []float64{nan, nan, nan}, 0},
 	} {
 		v.Reset()
-		for column, values := range [][]Value{c.published, c.shown} {
+		for column, values := range [][]request.Value{c.published, c.shown} {
 			for _, x := range values {
 				if err := v.Add(column, x); err != nil {
 					t.Fatal(err)
 				}
 			}
 		}
-		var r Records
+		var r request.Records
 		v.Take(&r, 3)
 		if wantAges(t, &r.Batch, c.want...); r.Shared != c.shared {
 			t.Errorf("%v: %d fields are shared, want %d", c.want, r.Shared, c.shared)
 		}
 	}
-	if err := v.AddList(1, []Value{now}, nil); err == nil || !strings.Contains(err.Error(), `column "shown": field "age" takes one time`) {
+	if err := v.AddList(1, []request.Value{now}, nil); err == nil || !strings.Contains(err.Error(), `column "shown": field "age" takes one time`) {
 		t.Errorf("a list of times: %v", err)
 	}
 }

@@ -2,7 +2,6 @@ package dataset
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"math"
@@ -20,6 +19,8 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // Items are the catalog of a retrieval task, as a model reads it.
@@ -32,7 +33,7 @@ type Catalog struct {
 	Columns []string
 
 	data    job.Data
-	values  *Values
+	values  *request.Values
 	reading catalogReading
 	ids     IDs
 	// text has all cells, row by row, and starts says where each begins. The garbage collector need not scan these.
@@ -83,7 +84,7 @@ func (c *Catalog) Again(ctx context.Context, d job.Data) (_ *Catalog, err error)
 	next.data.Dense = d.Dense
 	next.data.Tasks = d.Tasks
 	next.data.DateOrder = d.DateOrder
-	next.values, err = NewValues(d)
+	next.values, err = request.NewValues(d)
 	return &next, err
 }
 
@@ -92,20 +93,14 @@ func (c *Catalog) SharesCells(other *Catalog) bool {
 	if &c.starts[0] != &other.starts[0] || c.Len() != other.Len() || c.data.DateOrder != other.data.DateOrder {
 		return false
 	}
-	return !slices.ContainsFunc(c.Columns, func(name string) bool { return c.separator(name) != other.separator(name) })
-}
-
-// separator is that of the lists in a column, or empty.
-func (c *Catalog) separator(column string) string {
-	_, separator := c.values.e.Schema.Reads(column)
-	return separator
+	return !slices.ContainsFunc(c.Columns, func(name string) bool { return c.values.Separator(name) != other.values.Separator(name) })
 }
 
 func readCatalog(ctx context.Context, d job.Data, all, pieces bool) (*Catalog, error) {
 	c := &Catalog{starts: []int{0}, ids: IDsOf(d), reading: readingOf(d)}
 	err := c.read(ctx, d, all)
 	if err == nil {
-		c.values, err = NewValues(d)
+		c.values, err = request.NewValues(d)
 	}
 	if err == nil {
 		err = c.encode(pieces)
@@ -173,7 +168,7 @@ func fitCatalog(ctx context.Context, d job.Data) (job.Data, error) {
 	if has(d) {
 		return d, nil
 	}
-	own, err := Recognise(ctx, job.Data{Rules: d.Rules, Root: d.Root, Train: d.Catalog, Encoding: d.Encoding})
+	own, err := preview.Recognise(ctx, job.Data{Rules: d.Rules, Root: d.Root, Train: d.Catalog, Encoding: d.Encoding})
 	other := d
 	other.Format, other.Delimiter, other.Quotes, other.Header = own.Format, own.Delimiter, own.Quotes, own.Header
 	if err == nil && has(other) {
@@ -191,8 +186,8 @@ func doubled[T any](s []T, more int) []T {
 }
 
 // Batch encodes some items.
-func (c *Catalog) Batch(items []int) (*Records, error) {
-	r := new(Records)
+func (c *Catalog) Batch(items []int) (*request.Records, error) {
+	r := new(request.Records)
 	return r, c.batch(r, c.values.Another(), items, c.data.TowerColumns(true))
 }
 
@@ -200,9 +195,9 @@ func (c *Catalog) Batch(items []int) (*Records, error) {
 const cachedPiece = 256
 
 // EachBatch encodes many items in pieces, whose records are valid only during the call of use.
-func (c *Catalog) EachBatch(items []int, use func(piece []int, r *Records) error) error {
+func (c *Catalog) EachBatch(items []int, use func(piece []int, r *request.Records) error) error {
 	columns := c.data.TowerColumns(true)
-	values, r := c.values.Another(), new(Records)
+	values, r := c.values.Another(), new(request.Records)
 	for piece := range slices.Chunk(items, cachedPiece) {
 		if err := c.batch(r, values, piece, columns); err != nil {
 			return fmt.Errorf("the catalog: %w", err)
@@ -214,7 +209,7 @@ func (c *Catalog) EachBatch(items []int, use func(piece []int, r *Records) error
 	return nil
 }
 
-func (c *Catalog) batch(r *Records, values *Values, items []int, columns []string) error {
+func (c *Catalog) batch(r *request.Records, values *request.Values, items []int, columns []string) error {
 	values.Reset()
 	for _, name := range columns {
 		to, from := values.Column([]byte(name)), c.Column(name)
@@ -240,7 +235,7 @@ func (c *Catalog) encode(pieces bool) error {
 	missing := shard.NewHasher(c.data.Fields[id].KeyName()).Missing()
 	c.Places = make(map[shard.Key]int32, c.Len())
 	values := c.values.Another()
-	r := new(Records)
+	r := new(request.Records)
 	for lo := 0; lo < c.Len(); lo += CatalogPiece {
 		items := make([]int, min(CatalogPiece, c.Len()-lo))
 		for i := range items {
@@ -263,7 +258,7 @@ func (c *Catalog) encode(pieces bool) error {
 			r.Keys = slices.Clip(r.Keys)
 			c.Pieces = append(c.Pieces, new(r.Batch))
 			values = c.values.Another()
-			r = new(Records) // the piece keeps their memory
+			r = new(request.Records) // the piece keeps their memory
 		}
 	}
 	return nil
@@ -311,46 +306,11 @@ func (c *Catalog) WithPoint(item, column int) string {
 }
 
 // Add adds a cell to a column of v.
-func (c *Catalog) Add(v *Values, to, item, column int) error {
+func (c *Catalog) Add(v *request.Values, to, item, column int) error {
 	if err := v.AddCellOf(&c.data, to, c.Cell(item, column)); err != nil {
 		return &InputError{Msg: fmt.Sprintf("item %s: %v", fault.Clip(c.Cell(item, 0)), err)}
 	}
 	return nil
-}
-
-// AddCellOf is AddCell for the files of d, whose numbers may have decimal commas.
-func (v *Values) AddCellOf(d *job.Data, column int, cell string) error {
-	if d.Decimal == "," && job.FormatNamed(d.Format).Delimiter != "" && v.e.Schema.ReadsNumbers(v.names[column]) {
-		number, err := source.WithPoint(nil, []byte(cell))
-		if err != nil {
-			return fmt.Errorf("column %q: %w", v.names[column], err)
-		}
-		cell = string(number)
-	}
-	return v.AddCell(column, cell, d.Format)
-}
-
-// AddCell adds what Texts has read from a file of some format.
-func (v *Values) AddCell(column int, cell, format string) error {
-	x := Text(cells.UnsafeBytes(cell))
-	if !strings.HasPrefix(cell, "[") || job.FormatNamed(format).Delimiter != "" || !json.Valid(x.text) {
-		return v.Add(column, x)
-	}
-	var list []json.RawMessage
-	if err := json.Unmarshal(x.text, &list); err != nil {
-		return err
-	}
-	items := make([]Value, len(list))
-	for i, item := range list {
-		var text string // stays empty for null
-		if item[0] == '{' || item[0] == '[' {
-			return fmt.Errorf("column %q: only plain lists can be read here, without weights", v.names[column])
-		} else if strings.IndexByte(`"n`, item[0]) >= 0 && json.Unmarshal(item, &text) == nil {
-			item = []byte(text)
-		}
-		items[i] = Text(item)
-	}
-	return v.AddList(column, items, nil)
 }
 
 var plainDecimal = regexp.MustCompile(`^-?\d+\.\d+$`)
@@ -374,7 +334,7 @@ func (c *Catalog) Key(column int, value string) uint64 {
 
 // Keys returns a function that appends those of an item's cell in a column: its own, and those of the values in its list.
 func (c *Catalog) Keys(column int) func(to []uint64, item int) []uint64 {
-	separator := c.separator(c.Columns[column])
+	separator := c.values.Separator(c.Columns[column])
 	return func(to []uint64, item int) []uint64 {
 		cell := c.Cell(item, column)
 		if to = append(to, c.Key(column, cell)); separator == "" && !strings.HasPrefix(cell, "[") {
@@ -400,19 +360,4 @@ func (c *Catalog) Amount(text string) (x float64, ok bool) {
 	}
 	at, ok := ParseTime(text, "", c.data.DateOrder)
 	return float64(at.UnixMicro()) / 1e6, ok
-}
-
-// Having returns a test of whether an item has one of some values in a column, or in its list.
-func (c *Catalog) Having(name string, values []string) (func(item int) bool, error) {
-	column, err := c.Find(name)
-	if err != nil {
-		return nil, err
-	}
-	keys, wanted := c.Keys(column), map[uint64]bool{}
-	for _, v := range values {
-		wanted[c.Key(column, v)] = true
-	}
-	return func(item int) bool {
-		return slices.ContainsFunc(keys(nil, item), func(key uint64) bool { return wanted[key] })
-	}, nil
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 	"github.com/fathom-train/fathom/worker/dataset/internal/synthetic"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // Set is the data of one job: up to three splits over one schema and one
@@ -30,13 +31,13 @@ type Set struct {
 	files      *place.Files
 	schema     *schema.Schema
 	fields     []job.Field // of the model, as the job has them
-	numbers    numbers
+	numbers    derive.Numbers
 	fits       []job.Fit
 	derived    *derive.Plan // nil if batches are delivered as they were read
 	format     string
 	windowRows int64
 	runRows    int64
-	fixed      fixedValues
+	fixed      request.ScoringValues
 	inTime     bool // see Part
 	splits     map[string]*Split
 	cache      *cache
@@ -193,11 +194,11 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	if err != nil {
 		return nil, err
 	}
-	fixed, err := fixedValuesOf(sc)
+	fixed, err := request.ScoringValuesOf(sc)
 	if err != nil {
 		return nil, err
 	}
-	s := &Set{runRows: d.ShuffleRunRows, fixed: fixed, files: source.NewFiles(log), schema: sc, fields: fields, numbers: numbersOf(d), format: d.Format, vocabulary: newVocabulary(sc, crosses, fields), windowRows: d.ShuffleWindowRows, inTime: d.InTime(), splits: make(map[string]*Split), log: log}
+	s := &Set{runRows: d.ShuffleRunRows, fixed: fixed, files: source.NewFiles(log), schema: sc, fields: fields, numbers: derive.NumbersOf(d), format: d.Format, vocabulary: newVocabulary(sc, crosses, fields), windowRows: d.ShuffleWindowRows, inTime: d.InTime(), splits: make(map[string]*Split), log: log}
 	s.chooses = d.ChoosesIdentity() && !scoring
 	s.recognizes = len(d.Learned) > 0
 	s.entries = map[string][]unitEntry{}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
@@ -188,11 +189,11 @@ func (f timedFile) table() string {
 // presentNames returns the files that now have the records of some earlier ones, and the names of those whose records are lost.
 // Warehouses rewrite a partition under new names, so whatever its folder has now stands for a file that is gone.
 func presentNames(ctx context.Context, d job.Data, names []string) (present, lost []string, err error) {
-	listed := map[string][]Arrived{}
-	list := func(pattern string) (found []Arrived, err error) {
+	listed := map[string][]discovery.Arrived{}
+	list := func(pattern string) (found []discovery.Arrived, err error) {
 		found, known := listed[pattern]
 		if !known {
-			found, err = Arrivals(ctx, job.Data{Root: d.Root, Rules: d.Rules, Train: []string{pattern}})
+			found, err = discovery.Arrivals(ctx, job.Data{Root: d.Root, Rules: d.Rules, Train: []string{pattern}})
 			listed[pattern] = found
 		}
 		return found, err

@@ -10,6 +10,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // deltaDir has tables that the deltalake package wrote, and the rows that it reads from them.
@@ -37,7 +40,7 @@ func TestDeltaTablesHaveTheRowsOfTheirLog(t *testing.T) {
 	}
 	for name, want := range expected {
 		d := dataOf(filepath.Join(deltaDir, name))
-		table, err := Look(t.Context(), d)
+		table, err := preview.Look(t.Context(), d)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -60,7 +63,7 @@ func TestArrivalsOfDeltaTables(t *testing.T) {
 		d := dataOf(filepath.Join(deltaDir, name), columns...)
 		d.Test = nil
 		want := open(t, d).Digest()
-		files, err := Arrivals(t.Context(), d)
+		files, err := discovery.Arrivals(t.Context(), d)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -50,8 +50,11 @@
 //
 // # Packages
 //
-// This package owns the Set with its splits and cache, what is reported about data, and the reading of requests
-// (Values). Below internal/, in the order in which data pass through them: place finds files, source reads their
+// This package owns the Set with its splits and cache, and what is reported about data. Package request reads the records of
+// scoring requests, preview samples files that no job describes yet, discovery tells which files a job names, and eventlog reads
+// and writes event logs.
+//
+// Below internal/, in the order in which data pass through them: place finds files, source reads their
 // formats (synthetic generates records instead), cells reads values out of Arrow arrays, normal gives them one
 // text, spelling parses containers into one tree and rewrites times and decimals as training had them, schema and encode turn them into keys,
 // block holds the result, and order shuffles it. Package fault has

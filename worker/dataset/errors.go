@@ -17,3 +17,5 @@ var ErrRange = errors.New("rows out of range")
 // was expected. Line and Column count from 1, Column in bytes; 0 means that the format has no lines or that the whole
 // line is meant. Find it with errors.As.
 type InputError = fault.InputError
+
+var errEventLog = &InputError{Msg: "this needs training records, and the job has an event log, whose records only a training builds: see docs/event-logs.md#limits"}

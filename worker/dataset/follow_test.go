@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
 // TestArrivals: what a follower takes of a folder, under names that a job with the same root can have.
@@ -15,7 +16,7 @@ func TestArrivals(t *testing.T) {
 	arrive := func(d job.Data) (names []string) {
 		t.Helper()
 		d.Root, d.Rules = root, job.RulesDefault
-		all, err := Arrivals(t.Context(), d)
+		all, err := discovery.Arrivals(t.Context(), d)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
 
 func TestQuotedTSV(t *testing.T) {
@@ -67,8 +68,8 @@ func TestDates(t *testing.T) {
 		"08/Apr/2026:01:00:00 +0200": "2026-04-07 23:00:00", "Wed, 08 April 2026 10:00:00 GMT": "2026-04-08 10:00:00",
 		"31.02.2026": "", "13/01/2026": "", "1.2.10": "", "8 Dogs 2026": "",
 	} {
-		if got, ok := ISODate(text, job.MonthFirst); ok != (want != "") || ok && got != want {
-			t.Errorf("%s is %s (%v), want %q", text, got, ok, want)
+		if got, err := spelling.ISO([]byte(text), job.MonthFirst); (err == nil) != (want != "") || err == nil && string(got) != want {
+			t.Errorf("%s is %s (%v), want %q", text, got, err, want)
 		}
 	}
 	const text = "label,f,day\n1,a,31/12/2025\n0,a,02/01/2026\n1,a,01/02/2026\n"

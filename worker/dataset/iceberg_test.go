@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 func TestIcebergTablesLackTheirDeletedRows(t *testing.T) {
@@ -49,7 +51,7 @@ func TestPublicIcebergTablesAreReadUnlessFathomLacksAFeature(t *testing.T) {
 	}
 	for _, line := range strings.Split(strings.TrimSpace(string(expected)), "\n")[1:] {
 		table, want, _ := strings.Cut(line, "\t")
-		found, err := Look(t.Context(), publicTable(t, table))
+		found, err := preview.Look(t.Context(), publicTable(t, table))
 		words, refused := refusals[want]
 		switch {
 		case err != nil && refused && strings.Contains(err.Error(), words):
@@ -84,7 +86,7 @@ func TestAWriterCountsAsDeadAfterADay(t *testing.T) {
 	}
 	d := dataOf(".")
 	d.Root, d.Test = dir, nil
-	s, err := TakeSurvey(t.Context(), d)
+	s, err := discovery.TakeSurvey(t.Context(), d)
 	if err != nil || len(s.Files) != 2 || s.Files[0].Uncommitted || !s.Files[1].Uncommitted ||
 		!slices.Equal(slices.Concat(s.Abandoned, s.Writing), []string{"dt=1/_temporary", "dt=2/_temporary"}) || len(s.Writing) != 1 {
 		t.Errorf("%+v, %v", s, err)

@@ -80,11 +80,11 @@ func isPlainList(cell string) bool {
 
 // Write writes a Parquet file with the columns of the table, and more that have lists. fill calls add with each record.
 func (t *ItemTable) Write(to io.Writer, more []string, fill func(add func(row []string, lists ...[]string) error) error) error {
-	return t.write(func(s *arrow.Schema) RecordWriter { return parquet.NewWriter(to, s, more...) }, more, fill)
+	return t.WriteFormat(func(s *arrow.Schema) RecordWriter { return parquet.NewWriter(to, s, more...) }, more, fill)
 }
 
-// write is Write in any format.
-func (t *ItemTable) write(open func(*arrow.Schema) RecordWriter, more []string, fill func(add func(row []string, lists ...[]string) error) error) error {
+// WriteFormat is Write with the writer that open returns.
+func (t *ItemTable) WriteFormat(open func(*arrow.Schema) RecordWriter, more []string, fill func(add func(row []string, lists ...[]string) error) error) error {
 	var fields []arrow.Field
 	for c, name := range slices.Concat(t.Columns, more) {
 		f := arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 func newest(format string, fields ...job.Field) job.Data {
@@ -113,11 +114,11 @@ func TestJSONMembersAreColumns(t *testing.T) {
 		fmt.Fprintf(&text, `{"id": 1.10, "device": {"os": "ios"}, "history": [{"item": %d}], "likes": {"genre%d": 0.5}}`+"\n", i, i)
 	}
 	d := job.Data{Rules: job.RulesDefault, Train: []string{write(t, t.TempDir(), "log", text.String())}}
-	d, err := Recognise(t.Context(), d)
+	d, err := preview.Recognise(t.Context(), d)
 	if err != nil {
 		t.Fatal(err)
 	}
-	table, err := Look(t.Context(), d)
+	table, err := preview.Look(t.Context(), d)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,6 +3,8 @@ package dataset
 import (
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 func TestJSONLinesCannotLeaveOutANeededColumn(t *testing.T) {
@@ -37,9 +39,9 @@ func TestMisspellings(t *testing.T) {
 		{"user_id", "userId", true}, {"price", "prise", true}, {"price", "pirce", true}, {"coupon", "coupons", true}, {"id", "I_D", true},
 		{"tag1", "tag2", false}, {"tag1", "tag12", false}, {"min_price", "max_price", false}, {"age", "ago", false}, {"labels", "label", false},
 	} {
-		var unread UnreadNames
+		var unread request.UnreadNames
 		unread.Add([]byte(c.name))
-		if err := CheckAbsent(&d, c.column, &unread); (err != nil) != c.misspelled {
+		if err := request.CheckAbsent(&d, c.column, &unread); (err != nil) != c.misspelled {
 			t.Errorf("%s in place of %s: %v", c.name, c.column, err)
 		}
 	}

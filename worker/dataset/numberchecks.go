@@ -9,6 +9,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // NumberCheck compares the numbers of a field or a dense input with those of training. Updates, scoring and servers share it.
@@ -105,13 +106,13 @@ func (c NumberCheck) InSample(sample []*Batch) (numbers []float32) {
 }
 
 // Taken returns the number of one of the records that Values.Take has given, or NaN.
-func (c NumberCheck) Taken(v *Values, record int) float32 {
+func (c NumberCheck) Taken(v *request.Values, record int) float32 {
 	if c.field < 0 {
-		if numbers := v.dense[c.input]; len(numbers) > 0 {
-			return firstOf(numbers[record*c.size%len(numbers):][:c.size])
+		if vector := v.TakenVector(c.input, record); vector != nil {
+			return firstOf(vector)
 		}
-	} else if column := &v.e.Cols[c.field]; len(column.Keys) > 0 && column.Keys[record%len(column.Keys)] != c.absent {
-		return weightAt(column, record%len(column.Keys))
+	} else if number, ok := v.TakenNumber(c.field, record); ok {
+		return number
 	}
 	return float32(math.NaN())
 }

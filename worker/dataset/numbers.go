@@ -12,42 +12,6 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
 
-// numbers are the parts of a record that are no keys: the labels of the tasks, and the dense inputs.
-type numbers struct {
-	tasks []job.Task
-	dense []job.DenseInput
-}
-
-func numbersOf(d job.Data) (n numbers) {
-	for _, t := range d.Tasks {
-		n.tasks = append(n.tasks, t.WithDefaults())
-	}
-	for _, in := range d.Dense {
-		n.dense = append(n.dense, in.WithDefaults())
-	}
-	return n
-}
-
-// apply turns the numbers of a batch as they were read into those that the model sees.
-func (n numbers) apply(b *Batch) {
-	for i := 0; i < b.N && len(b.Targets) > 0; i++ {
-		b.Labels[i] = n.tasks[0].Binarized(b.Targets[i*len(n.tasks)])
-	}
-	for rest := b.Dense; len(rest) > 0; {
-		for k := range n.dense {
-			in := &n.dense[k]
-			for i, x := range rest[:in.Size] {
-				if x != x {
-					rest[i] = 0
-				} else if in.Deviation != 0 {
-					rest[i] = min(max((x-in.Mean)/in.Deviation, -job.StandardMax), job.StandardMax)
-				}
-			}
-			rest = rest[in.Size:]
-		}
-	}
-}
-
 // numberFacts are what the first pass finds of labels, dense inputs and weights.
 type numberFacts struct {
 	// Moments are those of the training split: of each task, then of the first number of each dense input, and last of each
@@ -174,10 +138,11 @@ func (s *numberSummary) fits(records int64) (all []job.Fit) {
 	return all
 }
 
-// fit takes the fits that are needed, and refuses a task that cannot be learned.
-func (n *numbers) fit(fits []job.Fit) error {
-	*n = numbersOf(job.Data{Tasks: n.tasks, Dense: n.dense}.WithFits(fits))
-	for _, t := range n.tasks {
+// fitNumbers gives the tasks and the dense inputs their means and deviations, and refuses a task that cannot be learned.
+func (s *Set) fitNumbers(fits []job.Fit) error {
+	n := &s.numbers
+	*n = derive.NumbersOf(job.Data{Tasks: n.Tasks, Dense: n.Dense}.WithFits(fits))
+	for _, t := range n.Tasks {
 		switch {
 		case t.Deviation == 0:
 			return &InputError{Msg: fmt.Sprintf("task %s has no label in data.train: check its column, %q", t.Name, t.Column)}
@@ -185,7 +150,7 @@ func (n *numbers) fit(fits []job.Fit) error {
 			return &InputError{Msg: fmt.Sprintf("task %s: no label of data.train is 1 by its positive_label, %q", t.Name, t.PositiveLabel)}
 		}
 	}
-	if (job.Data{Dense: n.dense}).NeedsFit() {
+	if (job.Data{Dense: n.Dense}).NeedsFit() {
 		return &InputError{Msg: "the dense inputs are standardized by the training split: use the job of a trained model"}
 	}
 	return nil
@@ -202,10 +167,10 @@ type NumberReport struct {
 }
 
 func (s *Set) numberReports() (all []NumberReport) {
-	for _, t := range s.numbers.tasks {
+	for _, t := range s.numbers.Tasks {
 		all = append(all, NumberReport{Name: t.Name, Type: t.Type})
 	}
-	for _, in := range s.numbers.dense {
+	for _, in := range s.numbers.Dense {
 		all = append(all, NumberReport{Name: in.Name, Type: "dense"})
 	}
 	for i := range all {

@@ -117,7 +117,7 @@ func (p *Pass) identify(ctx context.Context, build string) error {
 		if f.Vectors == nil {
 			continue
 		}
-		found, err := source.Find(ctx, p.set.files, p.data, vectorsAt(i), []string{f.Vectors.File})
+		found, err := source.Find(ctx, p.set.files, p.data, source.VectorsSetting(i), []string{f.Vectors.File})
 		if err != nil {
 			return fmt.Errorf("vectors of field %s: %w", f.Name, err)
 		}

@@ -2,148 +2,33 @@ package dataset
 
 import (
 	"context"
-	"math"
-	"slices"
 
 	"github.com/fathom-train/fathom/compute/random"
-	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
-	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
-// Raw is records before their crosses and bins are computed, so that the values of one can be put into another.
-type Raw struct {
-	batch   Batch
-	schema  *schema.Schema
-	derived *derive.Plan
-	numbers numbers
-	fixed   fixedValues
+// Raw returns at most limit of the rows [lo, hi), evenly spread.
+func (p *Split) Raw(ctx context.Context, lo, hi, limit int64) (*request.Raw, error) {
+	s := p.set
+	batch, err := p.readSpread(ctx, lo, hi, limit)
+	return request.NewRaw(batch, s.schema, s.derived, s.numbers, s.fixed), err
 }
 
-// Raw returns at most so many of the rows [lo, hi), evenly spread.
-func (p *Split) Raw(ctx context.Context, lo, hi, most int64) (*Raw, error) {
-	s := p.set
-	r := &Raw{schema: s.schema, derived: s.derived, numbers: s.numbers, fixed: s.fixed}
-	if hi-lo <= most {
-		return r, p.readRaw(ctx, &r.batch, lo, hi)
+func (p *Split) readSpread(ctx context.Context, lo, hi, limit int64) (all Batch, err error) {
+	if hi-lo <= limit {
+		err = p.readRaw(ctx, &all, lo, hi)
+		return all, err
 	}
-	r.batch = Batch{Fields: len(s.schema.Fields), Offsets: []int32{0}}
+	all = Batch{Fields: len(p.set.schema.Fields), Offsets: []int32{0}}
 	var one Batch
-	for i := range most {
+	for i := range limit {
 		// Equal distances would fall in step with a file whose records repeat a pattern.
-		from, to := lo+i*(hi-lo)/most, lo+(i+1)*(hi-lo)/most
+		from, to := lo+i*(hi-lo)/limit, lo+(i+1)*(hi-lo)/limit
 		at := from + int64(random.Below(0, uint64(i), uint64(to-from)))
 		if err := p.readRaw(ctx, &one, at, at+1); err != nil {
-			return nil, err
+			return all, err
 		}
-		r.batch.AppendMixed(&one, 0, nil, 0, nil)
+		all.AppendMixed(&one, 0, nil, 0, nil)
 	}
-	return r, nil
-}
-
-// Raw returns the n records that Take has just taken.
-func (v *Values) Raw(n int) *Raw {
-	s := v.e.Schema
-	b := Batch{N: n, Fields: len(s.Fields), Offsets: []int32{0}}
-	for row := range n {
-		for i := range s.Fields {
-			c := &v.e.Cols[i]
-			lo := min(row, c.Rows()-1) // the context has one row for all
-			hi := lo + 1
-			if len(c.Ends) > 0 {
-				lo, hi = c.Span(lo)
-			}
-			for at := lo; at < hi; at++ {
-				b.Keys = append(b.Keys, c.Keys[at])
-				b.Weights = append(b.Weights, weightAt(c, at))
-			}
-			b.Offsets = append(b.Offsets, int32(len(b.Keys)))
-		}
-		for i, values := range v.dense {
-			if in := &s.Dense[i]; len(values) == 0 {
-				b.Dense = v.appendVector(b.Dense, in, nil)
-			} else {
-				b.Dense = append(b.Dense, values[row*in.Size%len(values):][:in.Size]...)
-			}
-		}
-	}
-	return &Raw{batch: b, schema: s, derived: v.derived, numbers: v.numbers, fixed: v.fixed}
-}
-
-// Len returns the number of records.
-func (r *Raw) Len() int { return r.batch.N }
-
-// Largest returns how many values the largest record has.
-func (r *Raw) Largest() (values int) {
-	b := &r.batch
-	for row := range b.N {
-		values = max(values, int(b.Offsets[(row+1)*b.Fields]-b.Offsets[row*b.Fields]))
-	}
-	return values + r.schema.DenseSize
-}
-
-// Blank returns one record in which every value is missing.
-func (r *Raw) Blank() *Raw {
-	blank := *r
-	b := Batch{N: 1, Fields: len(r.schema.Fields), Offsets: []int32{0}, Dense: slices.Repeat([]float32{float32(math.NaN())}, r.schema.DenseSize)}
-	for i, f := range r.schema.Fields {
-		b.Keys = append(b.Keys, f.Hash.Missing())
-		b.Weights = append(b.Weights, 1)
-		b.Offsets = append(b.Offsets, int32(i+1))
-		if f.Sequence {
-			b.Weights[i] = 0
-		}
-	}
-	blank.batch = b
-	return &blank
-}
-
-// Mixer makes records that have some columns of one record, and the others of another.
-type Mixer struct {
-	// Columns are those that the model reads. The first column of a sequence stands for all of them.
-	Columns []string
-	// ofField and ofDense have places in Columns. That of a field with a scoring value is 0.
-	ofField, ofDense []int
-}
-
-// Mixer returns one for records of the same model.
-func (r *Raw) Mixer() *Mixer {
-	m := &Mixer{Columns: r.schema.InputColumns()}
-	for i := range r.schema.Fields {
-		m.ofField = append(m.ofField, max(0, slices.Index(m.Columns, r.schema.LeadColumn(i))))
-	}
-	for _, in := range r.schema.Dense {
-		m.ofDense = append(m.ofDense, slices.Index(m.Columns, in.Column))
-	}
-	return m
-}
-
-// Append adds a record to dst, which has been Reset. It has the values of a row of r in the columns that are own, and
-// otherwise those of a row of other.
-func (m *Mixer) Append(dst *Records, r *Raw, row int, other *Raw, otherRow int, own []bool) {
-	if dst.N == 0 {
-		dst.Offsets = append(dst.Offsets[:0], 0)
-	}
-	dst.N, dst.Fields = dst.N+1, len(m.ofField)
-	source := func(column int) (*Batch, int) {
-		if own[column] {
-			return &r.batch, row
-		}
-		return &other.batch, otherRow
-	}
-	for f, column := range m.ofField {
-		from, at := source(column)
-		dst.AppendFields(from, at, f, f+1)
-	}
-	for i, column := range m.ofDense {
-		from, at := source(column)
-		in := &r.schema.Dense[i]
-		dst.Dense = append(dst.Dense, from.DenseOf(at, at+1)[in.At:][:in.Size]...)
-	}
-}
-
-// Finish turns the records that a Mixer has appended into those that the model sees.
-func (r *Raw) Finish(dst *Records) {
-	r.fixed.apply(&dst.Batch)
-	r.derived.Apply(&dst.Batch)
-	r.numbers.apply(&dst.Batch)
+	return all, nil
 }

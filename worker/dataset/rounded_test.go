@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // checkRounded wants either no error or the one about a rounded id.
@@ -18,17 +19,7 @@ func checkRounded(t *testing.T, what string, err error, want bool) {
 	}
 }
 
-func eventLog(d job.Data) job.Data {
-	d.Events = &job.Events{User: "id", Item: "label"}
-	return d
-}
-
-func readAllEvents(t *testing.T, d job.Data) error {
-	_, err := ReadEvents(t.Context(), eventLog(d), job.Share{}, func(Event) error { return nil })
-	return err
-}
-
-func TestATextOfARoundedIDIsRefusedOnEveryRoute(t *testing.T) {
+func TestATextOfARoundedIDIsRefusedInFilesAndRequests(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]bool{
 		"1.3000000000000003e+18": true, "1.3E18": true, "1e+18": true, "9007199254740994.0": true, "-9007199254740994.00": true,
@@ -38,18 +29,12 @@ func TestATextOfARoundedIDIsRefusedOnEveryRoute(t *testing.T) {
 			d := newest("csv", f)
 			_, err := openText(t, "label,id\n0,7\n1,"+text+"\n", d)
 			checkRounded(t, "a file with "+text, err, want)
-			v, err := NewValues(d)
+			v, err := request.NewValues(d)
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkRounded(t, "a request with "+text, v.Add(0, Text([]byte(text))), want)
+			checkRounded(t, "a request with "+text, v.Add(0, request.Text([]byte(text))), want)
 		}
-		d := newest("csv")
-		d.Root, d.Train = t.TempDir(), []string{"log.csv"}
-		write(t, d.Root, "log.csv", "label,id\n0,7\n1,"+text+"\n")
-		checkRounded(t, "a log with "+text, readAllEvents(t, d), want)
-		w := EventWriter{d: eventLog(d)}
-		checkRounded(t, "an event with "+text, w.Check(SentEvent{User: "u", Item: text}), want)
 	}
 }
 
@@ -78,19 +63,16 @@ func TestAColumnOfRoundedIDsIsRefused(t *testing.T) {
 			err = s.Close()
 		}
 		checkRounded(t, c.values, err, c.refused)
-		if c.typ.ID() != arrow.LIST {
-			checkRounded(t, "a log with "+c.values, readAllEvents(t, d), c.refused)
-		}
 	}
 }
 
 func TestATensorOfRoundedIDsIsRefusedAndOneOfAmountsIsNot(t *testing.T) {
 	t.Parallel()
-	v, err := NewValues(newest("csv", job.Field{Name: "id"}, job.Field{Name: "amount", Type: "numeric", Transform: "log"}))
+	v, err := request.NewValues(newest("csv", job.Field{Name: "id"}, job.Field{Name: "amount", Type: "numeric", Transform: "log"}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkRounded(t, "an amount", v.Add(v.Column([]byte("amount")), Float(1<<24, 32)), false)
-	checkRounded(t, "an exact id", v.Add(v.Column([]byte("id")), Float(1<<24, 64)), false)
-	checkRounded(t, "a rounded id", v.Add(v.Column([]byte("id")), Float(1<<24, 32)), true)
+	checkRounded(t, "an amount", v.Add(v.Column([]byte("amount")), request.Float(1<<24, 32)), false)
+	checkRounded(t, "an exact id", v.Add(v.Column([]byte("id")), request.Float(1<<24, 64)), false)
+	checkRounded(t, "a rounded id", v.Add(v.Column([]byte("id")), request.Float(1<<24, 32)), true)
 }

@@ -139,7 +139,7 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 	if err != nil {
 		return nil, err
 	}
-	s.set.fixed.apply(&out.raw)
+	s.set.fixed.Apply(&out.raw)
 	return out, nil
 }
 
@@ -216,7 +216,7 @@ func (s *Sample) Batch(rows []int) *Batch { return s.Mixed(rows, nil, "") }
 func (s *Sample) Mixed(rows, donors []int, column string) *Batch {
 	b := s.pick(rows, donors, column)
 	s.set.derived.Apply(b)
-	s.set.numbers.apply(b)
+	s.set.numbers.Apply(b)
 	return b
 }
 

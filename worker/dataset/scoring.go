@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // scoringCacheBytes bounds the decoded records in memory where they are only scored.
@@ -58,7 +59,7 @@ func (s *Set) show(b *block.Block) error {
 		if s.derived != nil || len(batch.Dense) > 0 {
 			hashRawNumbers(batch)
 		}
-		s.fixed.apply(batch)
+		s.fixed.Apply(batch)
 		if err := s.deliver(batch); err != nil {
 			return err
 		}
@@ -173,12 +174,12 @@ func (s *Set) checkSomeMember(sources []source.Source) error {
 func (s *Set) checkSpellings(d *job.Data, sources []source.Source) error {
 	for _, src := range sources {
 		absent, others := source.Unmatched(src)
-		var unread UnreadNames
+		var unread request.UnreadNames
 		for _, name := range others {
 			unread.Add([]byte(name))
 		}
 		for _, column := range absent {
-			if err := CheckAbsent(d, column, &unread); err != nil {
+			if err := request.CheckAbsent(d, column, &unread); err != nil {
 				return &InputError{File: src.Name(), Msg: "the lines have " + err.Error()}
 			}
 		}

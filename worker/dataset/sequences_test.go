@@ -5,14 +5,15 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 func TestPaddingIsNoEvent(t *testing.T) {
 	t.Parallel()
-	read := func(history string) (r Records) {
-		v, err := NewValues(job.Data{Format: job.FormatCSV, Rules: job.RulesDefault, Fields: []job.Field{{Name: "seen", Sequence: "history", Padding: "0", MaxValues: 2}}})
+	read := func(history string) (r request.Records) {
+		v, err := request.NewValues(job.Data{Format: job.FormatCSV, Rules: job.RulesDefault, Fields: []job.Field{{Name: "seen", Sequence: "history", Padding: "0", MaxValues: 2}}})
 		if err == nil {
-			err = v.Add(0, Text([]byte(history)))
+			err = v.Add(0, request.Text([]byte(history)))
 		}
 		if err != nil {
 			t.Fatal(err)

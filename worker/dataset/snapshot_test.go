@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
 func TestASnapshotKeepsLaterFilesOutAndNamesWhatDiffers(t *testing.T) {
@@ -21,19 +22,19 @@ func TestASnapshotKeepsLaterFilesOutAndNamesWhatDiffers(t *testing.T) {
 	write := func(name, content string) { must(os.WriteFile(filepath.Join(d.Root, name), []byte(content), 0o600)) }
 	write("1.csv", "a")
 	write("3.csv", "c")
-	snapshot, err := TakeSnapshot(t.Context(), d, slog.New(slog.DiscardHandler))
+	snapshot, err := discovery.TakeSnapshot(t.Context(), d, slog.New(slog.DiscardHandler))
 	must(err)
 	check := func(wantFiles, wantDifference string) {
 		t.Helper()
 		ctx := snapshot.Pin(t.Context())
-		found, err := Arrivals(ctx, d)
+		found, err := discovery.Arrivals(ctx, d)
 		must(err)
 		var names []string
 		for _, f := range found {
 			names = append(names, f.Name)
 		}
-		if got := strings.Join(names, " "); got != wantFiles || Difference(ctx) != wantDifference {
-			t.Errorf("found %q and the difference %q, want %q and %q", got, Difference(ctx), wantFiles, wantDifference)
+		if got := strings.Join(names, " "); got != wantFiles || discovery.Difference(ctx) != wantDifference {
+			t.Errorf("found %q and the difference %q, want %q and %q", got, discovery.Difference(ctx), wantFiles, wantDifference)
 		}
 	}
 	write("2.csv", "b")

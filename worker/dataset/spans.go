@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
 // datedBytesMax bounds a file that is read only for its times. A coordinator may have no room for more.
@@ -13,7 +14,7 @@ const datedBytesMax = 1 << 30
 
 // SpanOf returns the times of the records in a training file of a job: those that its folders stand for, or else those of the
 // time column, or else the date in its name. A file that cannot be read has only its name, and its job will say what is wrong.
-func (v Inventory) SpanOf(ctx context.Context, j *job.Job, f Arrived) (job.Span, error) {
+func (v Inventory) SpanOf(ctx context.Context, j *job.Job, f discovery.Arrived) (job.Span, error) {
 	folder := job.FolderSpan(f.Name)
 	named := func(pattern string) bool { return job.FolderSpan(job.BareName(pattern)+"/file") == folder }
 	// A date in the name of the whole table tells no file from another.

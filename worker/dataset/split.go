@@ -87,7 +87,7 @@ func (p *Split) readBy(ctx context.Context, fetch fetcher, dst *Batch, lo, hi in
 	if err := p.readRawBy(ctx, fetch, dst, lo, hi); err != nil {
 		return err
 	}
-	p.set.fixed.apply(dst)
+	p.set.fixed.Apply(dst)
 	return p.set.deliver(dst)
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // openValues opens a CSV file with the given values of one field.
@@ -32,12 +33,12 @@ func TestDayNumbersAreRefusedAfterDates(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.field.Forms = s.FieldValues()[0].Forms
-		v, err := NewValues(job.Data{Rules: job.RulesDefault, Format: "csv", Fields: []job.Field{c.field}})
+		v, err := request.NewValues(job.Data{Rules: job.RulesDefault, Format: "csv", Fields: []job.Field{c.field}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		_, err = openValues(t, c.field, c.trained, "1772344800", "46082.25")
-		for _, err := range []error{err, v.Add(0, Int(46082)), v.Add(0, Float(46082.25, 64)), v.Add(0, Text([]byte("46082")))} {
+		for _, err := range []error{err, v.Add(0, request.Int(46082)), v.Add(0, request.Float(46082.25, 64)), v.Add(0, request.Text([]byte("46082")))} {
 			if (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), "but 46082") {
 				t.Errorf("%+v: %v", c, err)
 			}
@@ -77,11 +78,11 @@ func TestNoticesOfExportedValues(t *testing.T) {
 func TestInfinityIsRefusedUnlessListedAsMissing(t *testing.T) {
 	t.Parallel()
 	for _, missing := range [][]string{nil, {"inf", "-inf"}} {
-		v, err := NewValues(job.Data{Rules: job.RulesDefault, Format: "csv", Missing: missing, Fields: []job.Field{{Name: "f", Type: "numeric"}}})
+		v, err := request.NewValues(job.Data{Rules: job.RulesDefault, Format: "csv", Missing: missing, Fields: []job.Field{{Name: "f", Type: "numeric"}}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, x := range []Value{Float(math.Inf(1), 64), Text([]byte("-inf")), Text([]byte("Infinity"))} {
+		for _, x := range []request.Value{request.Float(math.Inf(1), 64), request.Text([]byte("-inf")), request.Text([]byte("Infinity"))} {
 			if err := v.Add(0, x); (err == nil) != (missing != nil) || err != nil && !strings.Contains(err.Error(), "data.missing") {
 				t.Errorf("%v with %v: %v", x, missing, err)
 			}

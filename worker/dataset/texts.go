@@ -11,7 +11,6 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
-	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
@@ -58,7 +57,7 @@ func (v Inventory) columnBatches(ctx context.Context, d job.Data, columns []stri
 		defer in.Close() // read only
 		files, err := source.Resolve(ctx, in, d, schema.SplitNames[2], d.Test)
 		if err == nil {
-			err = checkMembers(d, columns, files)
+			err = source.CheckMembers(d, columns, files)
 		}
 		if err != nil {
 			yield(nil, err)
@@ -105,23 +104,4 @@ func ColumnsAmong(ctx context.Context, d job.Data, columns ...string) ([]string,
 	}
 	names, err := source.ColumnNames(files[0], d)
 	return slices.DeleteFunc(slices.Clone(columns), func(c string) bool { _, absent := schema.FindColumn(names, c); return absent != nil }), err
-}
-
-// checkMembers refuses a column that none of some files of JSON Lines lists. Other formats refuse it when they are opened.
-func checkMembers(d job.Data, columns []string, files []source.File) (unknown error) {
-	for i := 0; i < len(files) && d.Format == job.FormatJSONL; i++ {
-		names, err := source.ColumnNames(files[i], d)
-		if err != nil {
-			return err
-		}
-		columns = slices.DeleteFunc(slices.Clone(columns), func(c string) bool {
-			_, err := schema.FindColumn(names, c)
-			return err == nil
-		})
-		if len(columns) == 0 {
-			return nil
-		}
-		unknown = files[i].Bad("%s", fault.Unknown("column", columns[0], names))
-	}
-	return unknown
 }

@@ -102,7 +102,7 @@ func (s *Set) fit(fits []job.Fit) (err error) {
 	}
 	s.fits = fits
 	s.derived, err = derive.New(fields)
-	return cmp.Or(err, s.numbers.fit(fits))
+	return cmp.Or(err, s.fitNumbers(fits))
 }
 
 // Fits returns what the training split gives the fields that need a fit. The set's batches are computed with them.
@@ -111,7 +111,7 @@ func (s *Set) Fits() []job.Fit { return s.fits }
 // deliver turns a batch of the fields that were read into one of the model's.
 func (s *Set) deliver(dst *Batch) error {
 	s.derived.Apply(dst)
-	s.numbers.apply(dst)
+	s.numbers.Apply(dst)
 	dst.Items = s.items
 	if len(dst.Keys) > math.MaxInt32 { // the offsets would not fit
 		return errors.New("the batch has more than 2^31 values; read fewer rows")

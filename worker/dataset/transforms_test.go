@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 func quantile(name, column string, bins int, edges ...float32) job.Field {
@@ -136,14 +137,14 @@ func TestRequestsAreDerivedLikeFiles(t *testing.T) {
 		job.Field{Name: "all", Cross: []string{"u", "p", "hour", "age"}}, quantile("p", "price", 0, 1, 2, 4), job.Field{Name: "hour", Column: "t", Part: "hour"},
 		job.Field{Name: "z", Column: "price", Type: "numeric", Transform: job.TransformStandard, Mean: 1, Deviation: 2})
 	want := all(t, mustOpen(t, "label,u,age,price,t\n0,a|b,20,1,7200\n0,a|b,20,3,1970-01-01 03:00:00\n1,a|b,20,,\n", d), "train")
-	v, err := NewValues(d)
+	v, err := request.NewValues(d)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var got Records
+	var got request.Records
 	for range 2 { // the second request reuses the memory of the first
 		v.Reset()
-		for c, values := range [][]Value{{Text([]byte("a|b"))}, {Int(20)}, {Int(1), Float(3, 32), {}}, {Int(7200), Text([]byte("3:00")), {}}} {
+		for c, values := range [][]request.Value{{request.Text([]byte("a|b"))}, {request.Int(20)}, {request.Int(1), request.Float(3, 32), {}}, {request.Int(7200), request.Text([]byte("3:00")), {}}} {
 			for _, x := range values {
 				if err := v.Add(c, x); err != nil {
 					t.Fatal(err)

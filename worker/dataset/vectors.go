@@ -27,6 +27,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // ReadVectors reads the file of vectors that a field of d begins with, and calls each with some of
@@ -52,9 +53,6 @@ func ReadVectors(ctx context.Context, d job.Data, name string, log *slog.Logger,
 	return found, nil
 }
 
-// vectorsAt names the setting of the vectors of field i, below data.
-func vectorsAt(i int) string { return fmt.Sprintf("fields[%d].vectors.file", i) }
-
 // vectorReader reads record batches with a column of ids and one or more of vectors.
 type vectorReader struct {
 	encoder *encode.Encoder
@@ -68,7 +66,7 @@ type vectorReader struct {
 // file reads the vectors of field i.
 func (v *vectorReader) file(ctx context.Context, d job.Data, i int, log *slog.Logger) error {
 	f := d.Fields[i]
-	where := vectorsAt(i)
+	where := source.VectorsSetting(i)
 	// The file has its own format and delimiter. Its encoding and the rules for its ids are the job's.
 	d = job.Data{Root: d.Root, Train: []string{f.Vectors.File}, Rules: d.Rules, Encoding: d.Encoding, Missing: d.Missing, Label: "\x00"}
 	in := source.NewFiles(log)
@@ -76,7 +74,7 @@ func (v *vectorReader) file(ctx context.Context, d job.Data, i int, log *slog.Lo
 	if _, err := source.Find(ctx, in, d, where, d.Train); err != nil {
 		return err
 	}
-	d, err := Recognise(ctx, d)
+	d, err := preview.Recognise(ctx, d)
 	if err != nil {
 		return err
 	}

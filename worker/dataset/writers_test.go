@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // writersDir has one table as pyarrow, Polars and DuckDB write it.
@@ -55,7 +56,7 @@ func TestEveryWriterGivesTheSameValues(t *testing.T) {
 	digests := map[string]string{}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			table, err := Look(t.Context(), dataOf(file))
+			table, err := preview.Look(t.Context(), dataOf(file))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -79,7 +80,7 @@ func TestEveryWriterGivesTheSameValues(t *testing.T) {
 				}
 				digests[name] = digest
 			}
-			grid := slices.ContainsFunc(table.Unusable, func(c UnusableColumn) bool { return c.Name == "grid" })
+			grid := slices.ContainsFunc(table.Unusable, func(c preview.UnusableColumn) bool { return c.Name == "grid" })
 			if typed && !(grid && slices.Contains(table.Columns, "device.screen.width")) {
 				t.Errorf("columns %v, unusable %v", table.Columns, table.Unusable)
 			}

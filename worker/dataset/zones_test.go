@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 func TestAnOffsetIsRefusedAfterTrainingOnLocalTimes(t *testing.T) {
@@ -21,7 +22,7 @@ func TestAnOffsetIsRefusedAfterTrainingOnLocalTimes(t *testing.T) {
 		d := newest("csv", job.Field{Name: "at", Part: c.part})
 		trained := mustOpen(t, "label,at\n1,"+plain+"\n0,"+c.trained+"\n", d).FieldValues()[0]
 		d = d.WithForms(map[string]string{"at": trained.Forms})
-		v, err := NewValues(d)
+		v, err := request.NewValues(d)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,7 +35,7 @@ func TestAnOffsetIsRefusedAfterTrainingOnLocalTimes(t *testing.T) {
 			if ofFile == nil {
 				s.Close()
 			}
-			for _, err := range []error{ofFile, v.Add(0, Text([]byte(text)))} {
+			for _, err := range []error{ofFile, v.Add(0, request.Text([]byte(text)))} {
 				if (err != nil) != (c.local && shifted) || err != nil && !strings.Contains(err.Error(), "without a zone") {
 					t.Errorf("%+v: %s: %v", c, text, err)
 				}

@@ -10,15 +10,16 @@ import (
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
 // These columns of a server's log name a request, and tell its order: the position in a list, or else the score.
 const (
-	requestColumn  = dataset.AnsweredPrefix + "request"
-	positionColumn = dataset.AnsweredPrefix + "position"
-	scoreColumn    = dataset.AnsweredPrefix + "score"
+	requestColumn  = request.AnsweredPrefix + "request"
+	positionColumn = request.AnsweredPrefix + "position"
+	scoreColumn    = request.AnsweredPrefix + "score"
 )
 
 // addLoggedOrder compares a ranker that was trained on a server's log with the order that it is to replace.

@@ -13,6 +13,7 @@ import (
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/internal/numbering"
 	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/report"
@@ -173,7 +174,7 @@ func (g *Segments) Worst(ctx context.Context, labelled uint64) (worst []report.S
 type nameless struct {
 	*found
 	column int
-	reader *dataset.Values
+	reader *request.Values
 }
 
 // name looks for the texts that have the segments' keys, which batches do not keep.
@@ -193,7 +194,7 @@ func (g *Segments) name(ctx context.Context, list []found) error {
 		}
 		f, one := g.Unknown.Fields()[s.field], d
 		one.Fields = []job.Field{{Name: cmp.Or(f.Share, f.Name), Column: f.Column, Weights: f.Weights, Separator: f.Separator, Part: f.Part, TimeFormat: f.TimeFormat}}
-		reader, err := dataset.NewValues(one)
+		reader, err := request.NewValues(one)
 		if err != nil {
 			return err
 		}
@@ -214,7 +215,7 @@ func (g *Segments) name(ctx context.Context, list []found) error {
 // findTexts names segments in one pass over the first records, and reports whether it could read them. The names are a comfort: a
 // record that the job may skip must not fail the scores.
 func (g *Segments) findTexts(ctx context.Context, d job.Data, columns []string, open []nameless) bool {
-	var read dataset.Records
+	var read request.Records
 	left := namingRecords
 	for row, err := range g.inventory.Texts(ctx, d, columns) {
 		if err != nil {
@@ -222,7 +223,7 @@ func (g *Segments) findTexts(ctx context.Context, d job.Data, columns []string, 
 		}
 		open = slices.DeleteFunc(open, func(s nameless) bool {
 			s.reader.Reset()
-			if s.reader.Add(0, dataset.Text([]byte(row[s.column]))) != nil {
+			if s.reader.Add(0, request.Text([]byte(row[s.column]))) != nil {
 				return false
 			}
 			s.reader.Take(&read, 1)
@@ -289,7 +290,7 @@ func (g *Segments) addRows(ctx context.Context, scorer *network.Scorer, sample *
 			return err
 		}
 		p.Batch, p.Lookup = sample.Batch(pieces[i]), new(network.Lookup)
-		scores, err := own.Score(ctx, &dataset.Records{Batch: *p.Batch})
+		scores, err := own.Score(ctx, &request.Records{Batch: *p.Batch})
 		p.Predictions = append(p.Predictions[:0], scores...)
 		return cmp.Or(err, g.Unknown.Look(p.Batch, p.Lookup))
 	}, func(_ int, p *Scored) error {

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
 )
@@ -44,7 +44,7 @@ func (m *Model) explainMeasured(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.snapshot = dataset.Snapshot(from.Snapshot)
+	m.snapshot = discovery.Snapshot(from.Snapshot)
 	m.Result.Warnings = nil
 	if !m.Explainable() {
 		return nil

@@ -20,7 +20,7 @@ import (
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/budget"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/gate"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
@@ -193,7 +193,7 @@ func (x *Exporter) Judge(ctx context.Context, e *proto.RemoteTask, elsewhere boo
 	}
 	c, models := m.Candidate, e.GetModels()
 	if c.Checkpoint, c.Followed, c.Elsewhere = e.GetCheckpoint(), !e.GetOnce(), elsewhere; elsewhere {
-		if _, err := dataset.Arrivals(ctx, c.Job.Spec.Data); err != nil { // before the export, which may take long
+		if _, err := discovery.Arrivals(ctx, c.Job.Spec.Data); err != nil { // before the export, which may take long
 			return nil, err
 		}
 	}
@@ -268,7 +268,7 @@ func (x *Exporter) Add(ctx context.Context, e *proto.RemoteTask, repair bool) (e
 		return err
 	} else if j.Spec.Budget.Serves() {
 		return trained.InScratch(func(dir string) error {
-			if _, err := budget.Export(dataset.Snapshot(m.Snapshot).Pin(ctx), from, dir, budget.Options{Root: x.DataRoot, Keep: true}); err != nil {
+			if _, err := budget.Export(discovery.Snapshot(m.Snapshot).Pin(ctx), from, dir, budget.Options{Root: x.DataRoot, Keep: true}); err != nil {
 				return err
 			}
 			return errors.Join((&staged{models: models, dir: dir}).store(ctx, to, once), x.setPublished(nil))

@@ -18,7 +18,7 @@ import (
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/budget"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/explain"
 	"github.com/fathom-train/fathom/worker/gate"
 	"github.com/fathom-train/fathom/worker/report"
@@ -34,7 +34,7 @@ type Model struct {
 	// Early is the explanation that was begun during the final stage, or nil.
 	Early *EarlyExplanation
 	// snapshot keeps files that have arrived since the job began out of all steps.
-	snapshot dataset.Snapshot
+	snapshot discovery.Snapshot
 }
 
 // New returns the model of a job's final status. dataRoot is where this machine has the data; empty: where the job says.

@@ -16,7 +16,7 @@ import (
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/gate"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
@@ -94,7 +94,7 @@ func (x *Exporter) explain(ctx context.Context, e *proto.RemoteTask) (err error)
 		return err
 	}
 	if d := m.Job.Spec.Data; d.Format != job.FormatSynthetic {
-		if err := dataset.Present(ctx, d); err != nil { // another node may have them
+		if err := discovery.Present(ctx, d); err != nil { // another node may have them
 			return err
 		}
 	}

@@ -6,7 +6,8 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 	"github.com/fathom-train/fathom/worker/internal/recommend/blend"
 	"github.com/fathom-train/fathom/worker/internal/recommend/events"
 	"github.com/fathom-train/fathom/worker/report"
@@ -17,7 +18,7 @@ import (
 
 // eventLog is that of a candidate.
 type eventLog struct {
-	files  []dataset.Arrived
+	files  []discovery.Arrived
 	folder *events.Folder
 	job    *job.Job
 }
@@ -26,7 +27,7 @@ type eventLog struct {
 func (e *examination) openLog(ctx context.Context) (err error) {
 	j := *e.Job
 	e.log.job, e.columns = e.Job, j.Spec.Data.Events
-	if e.log.files, err = dataset.Arrivals(ctx, j.Spec.Data); err != nil {
+	if e.log.files, err = discovery.Arrivals(ctx, j.Spec.Data); err != nil {
 		return err
 	}
 	if e.log.folder, err = events.OpenFolder(ctx, events.Location(&j, "")); err != nil {
@@ -36,7 +37,7 @@ func (e *examination) openLog(ctx context.Context) (err error) {
 	d.Train, d.Valid, d.Test = events.Last(append(d.Train, d.Test...), 1), nil, nil
 	j.Spec.Data, e.Job = d, &j
 	e.itemColumns = d.TowerColumns(true)
-	e.live = !slices.ContainsFunc(e.log.files, func(f dataset.Arrived) bool { return !dataset.IsServed(f.Name) })
+	e.live = !slices.ContainsFunc(e.log.files, func(f discovery.Arrived) bool { return !eventlog.IsServed(f.Name) })
 	if e.log.irregular() {
 		e.Skip = append(slices.Clip(e.Skip), job.CheckRecords)
 	}
@@ -45,7 +46,7 @@ func (e *examination) openLog(ctx context.Context) (err error) {
 
 // irregular reports whether the number of events says nothing: it follows from how many files have come, or from a server's traffic.
 func (l eventLog) irregular() bool {
-	return len(l.files) > 1 || len(l.files) == 1 && dataset.IsServed(l.files[0].Name)
+	return len(l.files) > 1 || len(l.files) == 1 && eventlog.IsServed(l.files[0].Name)
 }
 
 // few reports whether an update is too small for statistics.

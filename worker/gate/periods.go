@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/report"
 )
 
@@ -33,7 +34,7 @@ func (p period) stats() report.FileStats {
 
 // periodsIn groups the training files of some data.
 func (e *examination) periodsIn(ctx context.Context, d job.Data) ([]period, error) {
-	files, err := dataset.Arrivals(ctx, d)
+	files, err := discovery.Arrivals(ctx, d)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +42,7 @@ func (e *examination) periodsIn(ctx context.Context, d job.Data) ([]period, erro
 }
 
 // periodsOf groups some files of the job.
-func (e *examination) periodsOf(ctx context.Context, files []dataset.Arrived) (all []period, err error) {
+func (e *examination) periodsOf(ctx context.Context, files []discovery.Arrived) (all []period, err error) {
 	spans := map[string]job.Span{}
 	inFolder := map[string]int{}
 	for _, f := range files {
@@ -58,7 +59,7 @@ func (e *examination) periodsOf(ctx context.Context, files []dataset.Arrived) (a
 		}
 		spans[f.Name] = span
 	}
-	for _, group := range job.Periods(files, func(f dataset.Arrived) (string, job.Span) { return f.Name, spans[f.Name] }) {
+	for _, group := range job.Periods(files, func(f discovery.Arrived) (string, job.Span) { return f.Name, spans[f.Name] }) {
 		p := period{name: Name(group[0].Name)}
 		for _, f := range group {
 			p.files = append(p.files, f.Name)
@@ -122,7 +123,7 @@ func firstMeasured(periods []period) (begin int) {
 
 // checkFiles compares each period of the training files with those before it.
 func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
-	files, err := dataset.Arrivals(ctx, e.Job.Spec.Data)
+	files, err := discovery.Arrivals(ctx, e.Job.Spec.Data)
 	if err != nil {
 		return err
 	}
@@ -149,7 +150,7 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		p := periods[i]
 		// In time order, a later period has been scored by a model that knew the files before it, as if they had come
 		// one by one. That score means nothing once the model has learned from a bad file.
-		part := slices.IndexFunc(files, func(f dataset.Arrived) bool { return f.Name == p.files[0] })
+		part := slices.IndexFunc(files, func(f discovery.Arrived) bool { return f.Name == p.files[0] })
 		sound := measureOnly || len(e.verdict.Failures) == 0 && !slices.ContainsFunc(all, func(m *measured) bool { return m.failures != nil })
 		progressive := inOrder && part > 0 && len(p.files) == 1 && (sound || !e.Accepts())
 		m, err := e.measure(ctx, e.Job.Spec.Data, p, !progressive)

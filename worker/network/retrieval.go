@@ -9,6 +9,7 @@ import (
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/internal/huge"
 )
 
@@ -96,7 +97,7 @@ func (net *Network) Towers(s *Slot) ([]float32, error) {
 }
 
 // Towers returns the user's vector and the item's for each sample of a retrieval task, valid until the next call.
-func (s *Scorer) Towers(ctx context.Context, r *dataset.Records) ([]float32, error) {
+func (s *Scorer) Towers(ctx context.Context, r *request.Records) ([]float32, error) {
 	gathered, err := s.load(ctx, r)
 	if err != nil {
 		return nil, err
@@ -113,12 +114,12 @@ func (t Team) towers(ctx context.Context, thread int, b *dataset.Batch) ([]float
 	if err != nil {
 		return nil, err
 	}
-	return own.Towers(ctx, &dataset.Records{Batch: *b})
+	return own.Towers(ctx, &request.Records{Batch: *b})
 }
 
 // Measured returns what model.Head.Measure takes: the predictions, or for a retrieval task the ranks.
 func (s *Scorer) Measured(ctx context.Context, b *dataset.Batch) ([]float32, error) {
-	r := &dataset.Records{Batch: *b}
+	r := &request.Records{Batch: *b}
 	if s.net.Head.Retrieval == nil {
 		return s.Score(ctx, r)
 	}

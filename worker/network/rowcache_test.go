@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // computedRows follow from their table and key.
@@ -54,7 +55,7 @@ embedding: {tables: per_field, fields: [{name: b, method: hash, buckets: 50, wid
 		}
 		var scores [2][]float32
 		for i, s := range scorers {
-			if scores[i], err = s.Score(t.Context(), &dataset.Records{Batch: b}); err != nil {
+			if scores[i], err = s.Score(t.Context(), &request.Records{Batch: b}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // Weights is a model that can be read. Several threads pull from it at a time.
@@ -75,7 +76,7 @@ func (n notFinite) Error() string {
 }
 
 // Score returns the predictions for the samples, [n, Width of the job's Head], valid until the next call.
-func (s *Scorer) Score(ctx context.Context, r *dataset.Records) ([]float32, error) {
+func (s *Scorer) Score(ctx context.Context, r *request.Records) ([]float32, error) {
 	gathered, err := s.load(ctx, r)
 	if err != nil {
 		return nil, err
@@ -98,7 +99,7 @@ func (s *Scorer) Score(ctx context.Context, r *dataset.Records) ([]float32, erro
 }
 
 // average replaces the first member's scores by the mean of all members, which are added in their order.
-func (s *Scorer) average(ctx context.Context, r *dataset.Records, scores []float32) error {
+func (s *Scorer) average(ctx context.Context, r *request.Records, scores []float32) error {
 	s.sums = grow(s.sums, len(scores))
 	for i, p := range scores {
 		s.sums[i] = float64(p)
@@ -120,7 +121,7 @@ func (s *Scorer) average(ctx context.Context, r *dataset.Records, scores []float
 
 // Scored is some records with their predictions.
 type Scored struct {
-	dataset.Records
+	request.Records
 	Predictions []float32
 }
 
@@ -141,7 +142,7 @@ func (s *Scorer) ScoreRows(ctx context.Context, data *dataset.Split, rows Range,
 }
 
 // load gets the rows that some records read. It reports whether it has put them into the model's input already.
-func (s *Scorer) load(ctx context.Context, r *dataset.Records) (gathered bool, err error) {
+func (s *Scorer) load(ctx context.Context, r *request.Records) (gathered bool, err error) {
 	s.slot.statistics.read = s.slot.samples() // expand writes there, which must not be the memory of earlier records
 	s.slot.Data, s.slot.shared, s.slot.context = r.Batch, r.Shared, r.Context
 	if s.net.lines == nil && s.net.plain && !s.serves() {
@@ -180,7 +181,7 @@ func (s *Scorer) serves() bool {
 }
 
 // fill leaves the model's input to the weights, if that is nothing but rows as they are.
-func (s *Scorer) fill(r *dataset.Records) bool {
+func (s *Scorer) fill(r *request.Records) bool {
 	net, entries := s.net, r.N*r.Fields
 	w, ok := s.weights.(Filler)
 	if !ok || !net.plain || net.search.super != nil || len(net.ofRows)+len(net.ofInput)+len(net.Plan.Counters)+len(net.Plan.Tables[0].Common) > 0 ||
@@ -195,7 +196,7 @@ func (s *Scorer) fill(r *dataset.Records) bool {
 
 // find is Network.Find for few samples: sorting their keys would take longer than reading some
 // rows twice.
-func (s *Scorer) find(r *dataset.Records) {
+func (s *Scorer) find(r *request.Records) {
 	// Events repeat too often for that, and only the tables of a server find a row so cheaply.
 	if !s.serves() || s.net.Plan.HasSequences() {
 		s.net.Find(&s.slot)

@@ -8,7 +8,7 @@ import (
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/random"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 const (
@@ -24,13 +24,13 @@ const (
 // in which they can replace those of a background record. It tries all orders if that is cheap, and otherwise a fixed sample.
 // It is for one goroutine.
 type Explainer struct {
-	*dataset.Mixer
+	*request.Mixer
 	head       *model.Head
-	background *dataset.Raw
+	background *request.Raw
 	// trials has the mixtures to score, which are the same for every record.
 	trials []trial
 	orders [][]int // empty if trials has all subsets for each background record
-	mixed  dataset.Records
+	mixed  request.Records
 	logits []float64
 }
 
@@ -47,7 +47,7 @@ type Explanation struct {
 }
 
 // NewExplainer prepares the explanations of a model. The background has from 1 to BackgroundMax records.
-func NewExplainer(head *model.Head, background *dataset.Raw) *Explainer {
+func NewExplainer(head *model.Head, background *request.Raw) *Explainer {
 	e := &Explainer{Mixer: background.Mixer(), head: head, background: background}
 	columns, records := len(e.Columns), background.Len()
 	// Every background record gets the same number of orders, so that the sum is exact, and each order is also walked backwards.
@@ -80,7 +80,7 @@ func NewExplainer(head *model.Head, background *dataset.Raw) *Explainer {
 func (e *Explainer) Cost() int { return len(e.trials) }
 
 // Explain returns an explanation for each of the predictions of a record. score is Scorer.Score.
-func (e *Explainer) Explain(ctx context.Context, score func(context.Context, *dataset.Records) ([]float32, error), records *dataset.Raw, row int) ([]Explanation, error) {
+func (e *Explainer) Explain(ctx context.Context, score func(context.Context, *request.Records) ([]float32, error), records *request.Raw, row int) ([]Explanation, error) {
 	e.logits = e.logits[:0]
 	own := make([]bool, len(e.Columns))
 	e.mixed.Reset()

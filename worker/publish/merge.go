@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
@@ -43,7 +44,7 @@ const workBytes, fileBytes = 64 << 20, 16 << 10
 type merger struct {
 	follower.MergeOrder
 	state   mergeState
-	format  *dataset.EventWriter
+	format  *eventlog.EventWriter
 	removed []uint64
 	sizes   map[string]int64
 	work    int64
@@ -86,7 +87,7 @@ func (m *merger) open(ctx context.Context) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s: %w", checkpoint.Join(m.Models, mergeFile), err)
 	}
-	if m.format, err = dataset.NewEventWriter(m.Data); err != nil {
+	if m.format, err = eventlog.NewEventWriter(m.Data); err != nil {
 		return err
 	}
 	m.removed, err = trained.Removed(ctx, m.Models)
@@ -100,11 +101,11 @@ func (m *merger) save(ctx context.Context) error {
 }
 
 // read returns the events of a file without those of removed users, and whether it has dropped any.
-func (m *merger) read(ctx context.Context, file string) (kept []dataset.SentEvent, dropped bool, err error) {
+func (m *merger) read(ctx context.Context, file string) (kept []eventlog.SentEvent, dropped bool, err error) {
 	m.work += m.sizes[file] + fileBytes
 	all, err := m.format.Read(ctx, file)
 	ids := dataset.IDsOf(m.Data)
-	kept = slices.DeleteFunc(all, func(e dataset.SentEvent) bool {
+	kept = slices.DeleteFunc(all, func(e eventlog.SentEvent) bool {
 		_, removed := slices.BinarySearch(m.removed, ids.Key(e.User))
 		return removed
 	})
@@ -112,7 +113,7 @@ func (m *merger) read(ctx context.Context, file string) (kept []dataset.SentEven
 }
 
 // replace writes a file, or deletes it if there are no events.
-func (m *merger) replace(ctx context.Context, file string, events []dataset.SentEvent) error {
+func (m *merger) replace(ctx context.Context, file string, events []eventlog.SentEvent) error {
 	if !bucket.IsURL(file) && !filepath.IsAbs(file) {
 		file = checkpoint.Join(m.Data.Root, file)
 	}
@@ -132,7 +133,7 @@ func (m *merger) replace(ctx context.Context, file string, events []dataset.Sent
 // merge leaves the files that it cannot read as they are.
 func (m *merger) merge(ctx context.Context, what chain.Merge) (unread error) {
 	into := job.ServedFile{Follower: m.Follower, Model: what.Model}
-	var all []dataset.SentEvent
+	var all []eventlog.SentEvent
 	var from []string
 	for _, file := range what.Files {
 		events, _, err := m.read(ctx, file)
@@ -151,7 +152,7 @@ func (m *merger) merge(ctx context.Context, what chain.Merge) (unread error) {
 	if unread != nil && len(from) < 2 {
 		return unread
 	}
-	slices.SortFunc(all, func(a, b dataset.SentEvent) int {
+	slices.SortFunc(all, func(a, b eventlog.SentEvent) int {
 		if a.Time != b.Time {
 			return cmp.Compare(a.Time, b.Time)
 		}

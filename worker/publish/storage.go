@@ -18,13 +18,13 @@ import (
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // Arrivals returns the files that the training split names now.
 func (p *Publisher) Arrivals(ctx context.Context, d job.Data) (files []chain.File, err error) {
-	found, err := dataset.TakeSurvey(ctx, d)
+	found, err := discovery.TakeSurvey(ctx, d)
 	for _, f := range found.Files {
 		files = append(files, chain.File{Name: f.Name, Size: f.Size, Version: f.Version, Whole: f.Whole,
 			Uncommitted: f.Uncommitted, Rewritten: f.Rewritten != ""})

@@ -13,12 +13,13 @@ import (
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/gate"
 )
 
 // Span implements follower.Storage.
 func (*Publisher) Span(ctx context.Context, j *job.Job, f chain.File) (job.Span, error) {
-	span, err := dataset.Inventory{}.SpanOf(ctx, j, dataset.Arrived{Name: f.Name, Size: f.Size})
+	span, err := dataset.Inventory{}.SpanOf(ctx, j, discovery.Arrived{Name: f.Name, Size: f.Size})
 	if err != nil && ctx.Err() == nil && !bucket.Passing(err, false) { // a coordinator may lack the scratch space that a worker has
 		slog.Warn("the times of a file cannot be read here, so only its name dates it", "file", gate.Name(f.Name), "error", err)
 		return job.NameSpan(f.Name), nil
@@ -28,7 +29,7 @@ func (*Publisher) Span(ctx context.Context, j *job.Job, f chain.File) (job.Span,
 
 // Select implements follower.Storage.
 func (*Publisher) Select(ctx context.Context, d job.Data, names []string) (patterns []string, snapshot []byte, err error) {
-	return dataset.Select(ctx, d, names)
+	return discovery.Select(ctx, d, names)
 }
 
 // Periods implements follower.Storage.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/untrained"
 )
 
@@ -38,10 +39,10 @@ spec:
   data: {format: jsonl, train: [train.jsonl], fields: [%s], dense: [{name: look, size: 2}]}
   model: {name: deepfm, embedding_dim: 4, hidden: [8]}
   train: {embedding_init: {kind: normal, scale: 0.3}}`, strings.Join(fields, ", ")), nil))
-	v, read := must(dataset.NewValues(j.Spec.Data)), new(dataset.Records)
+	v, read := must(request.NewValues(j.Spec.Data)), new(request.Records)
 	for _, record := range records {
 		for name, text := range record {
-			must(0, v.Add(v.Column([]byte(name)), dataset.Text([]byte(text.(string)))))
+			must(0, v.Add(v.Column([]byte(name)), request.Text([]byte(text.(string)))))
 		}
 	}
 	v.Take(read, len(records))

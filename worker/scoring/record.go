@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -37,7 +37,7 @@ func addRecord(r *engine.Request, columns []string, record Record) error {
 		if !ok {
 			v = reflect.Value{}
 			hasID := slices.ContainsFunc(r.Model().Sources(name), func(id string) bool { _, has := record[id]; return has })
-			ok = hasID || r.Kind(column) == dataset.ExtraColumn
+			ok = hasID || r.Kind(column) == request.ExtraColumn
 		}
 		if !ok {
 			return fmt.Errorf("there is no column %q: check its spelling, or set it to nil if the value is missing", name)
@@ -106,12 +106,12 @@ func nested(v reflect.Value, path string) (_ reflect.Value, ok bool) {
 var errRounded = errors.New("the id is a float that is too large to hold all its digits: give an integer or a string, and decode JSON with json.Decoder.UseNumber")
 
 // addValue adds a single value, a list, or a list with weights to a column.
-func addValue(to *dataset.Values, column int, v reflect.Value) (err error) {
-	var items []dataset.Value
+func addValue(to *request.Values, column int, v reflect.Value) (err error) {
+	var items []request.Value
 	var weights []float64
-	read := func(v reflect.Value) dataset.Value {
+	read := func(v reflect.Value) request.Value {
 		x, bad := scalar(indirect(v))
-		if x.Rounded() && (to.ReadsIDs(column) || to.Kind(column) == dataset.ExtraColumn) {
+		if x.Rounded() && (to.ReadsIDs(column) || to.Kind(column) == request.ExtraColumn) {
 			bad = errRounded
 		}
 		if typed := indirect(v); typed.IsValid() && typed.Type() == reflect.TypeFor[time.Time]() {
@@ -155,37 +155,37 @@ func weight(v reflect.Value) (float64, error) {
 }
 
 // scalar reads a value as if it came from a typed column of a file.
-func scalar(v reflect.Value) (x dataset.Value, err error) {
+func scalar(v reflect.Value) (x request.Value, err error) {
 	if !v.IsValid() {
 		return x, nil
 	}
 	switch typed := v.Interface().(type) {
 	case time.Time:
-		return dataset.Text(typed.UTC().AppendFormat(nil, time.DateTime+".999999999")), nil
+		return request.Text(typed.UTC().AppendFormat(nil, time.DateTime+".999999999")), nil
 	case time.Duration:
 		return x, errors.New("a time.Duration is not supported: give a number in the unit of the training data")
 	case []byte:
-		return dataset.Text(typed), nil
+		return request.Text(typed), nil
 	case json.Number:
 		text := []byte(typed)
 		if e := strings.IndexAny(v.String(), "eE"); e > 0 && !strings.ContainsAny(v.String()[1:], ".+-") {
 			text = slices.Insert(text, e+1, '+') // in a file, 1e5 may be a code, but 1e+5 is a number
 		}
-		return dataset.Text(text), nil
+		return request.Text(text), nil
 	}
 	switch {
 	case v.CanInt():
-		return dataset.Int(v.Int()), nil
+		return request.Int(v.Int()), nil
 	case v.CanUint():
-		return dataset.Uint(v.Uint()), nil
+		return request.Uint(v.Uint()), nil
 	case v.CanFloat():
-		return dataset.Float(v.Float(), v.Type().Bits()), nil
+		return request.Float(v.Float(), v.Type().Bits()), nil
 	case v.Kind() == reflect.Bool:
-		return dataset.Bool(v.Bool()), nil
+		return request.Bool(v.Bool()), nil
 	case v.Kind() != reflect.String:
 		return x, fmt.Errorf("a value of type %s is not supported here: give a number, bool, string, time.Time or nil", v.Type())
 	case !utf8.ValidString(v.String()):
 		return x, errors.New("the string is not valid UTF-8: decode it, or give a binary id as []byte")
 	}
-	return dataset.Text([]byte(v.String())), nil
+	return request.Text([]byte(v.String())), nil
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/untrained"
 )
 
@@ -39,11 +40,11 @@ metadata: {name: m}
 spec:
   data: {format: jsonl, train: [train.jsonl], fields: [{name: id}, {name: price, type: numeric}, {name: tags, column: page.tags, separator: "|"}]}
   model: {name: deepfm, embedding_dim: 4, hidden: [8]}`), nil))
-	v, records := must(dataset.NewValues(j.Spec.Data)), new(dataset.Records)
+	v, records := must(request.NewValues(j.Spec.Data)), new(request.Records)
 	ids := []string{"17", "true", "0.1", "100000", "18446744073709551615", "2026-12-20 13:45:00.5"}
 	for _, id := range ids {
 		for name, text := range map[string]string{"id": id, "price": "1", "page.tags": "a|b|1|2"} {
-			must(0, v.Add(v.Column([]byte(name)), dataset.Text([]byte(text))))
+			must(0, v.Add(v.Column([]byte(name)), request.Text([]byte(text))))
 		}
 	}
 	v.Take(records, len(ids))

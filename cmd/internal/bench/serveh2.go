@@ -33,7 +33,7 @@ func dialGRPC(address string, messages [][]byte, a *answers) (line, error) {
 }
 
 // send sends a request, over a new connection if the server wants no more on the one before.
-func (l *grpcLine) send(r request) error {
+func (l *grpcLine) send(r dueRequest) error {
 	if l.conn.send(r) {
 		return nil
 	}
@@ -82,7 +82,7 @@ type grpcConn struct {
 
 // call is a request and what there is of its answer.
 type call struct {
-	request
+	dueRequest
 	window int64
 	answer []byte
 	status string // of gRPC
@@ -135,7 +135,7 @@ func (c *grpcConn) headersOf() []byte {
 const frameBytes = 16 << 10
 
 // send sends a request, unless the connection is gone.
-func (c *grpcConn) send(r request) bool {
+func (c *grpcConn) send(r dueRequest) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for len(c.calls) >= int(c.most) && !c.gone {
@@ -149,7 +149,7 @@ func (c *grpcConn) send(r request) bool {
 	if n := len(c.over); n > 0 {
 		one, c.over = c.over[n-1], c.over[:n-1]
 	}
-	*one = call{request: r, window: c.callWindow, answer: one.answer[:0]}
+	*one = call{dueRequest: r, window: c.callWindow, answer: one.answer[:0]}
 	c.calls[c.last] = one
 	if err := c.write(c.last, one); err != nil {
 		c.Close() // listen notices, and ends all calls

@@ -13,13 +13,13 @@ import (
 
 // inOrder answers requests one after the other.
 type inOrder struct {
-	requests chan request
+	requests chan dueRequest
 	done     sync.WaitGroup
 }
 
 // newInOrder calls answer for every request.
 func newInOrder(answer func(n int) error) *inOrder {
-	l := &inOrder{requests: make(chan request, 1024)}
+	l := &inOrder{requests: make(chan dueRequest, 1024)}
 	l.done.Go(func() {
 		for r := range l.requests {
 			r.answered(answer(r.n))
@@ -28,7 +28,7 @@ func newInOrder(answer func(n int) error) *inOrder {
 	return l
 }
 
-func (l *inOrder) send(r request) error { l.requests <- r; return nil }
+func (l *inOrder) send(r dueRequest) error { l.requests <- r; return nil }
 
 func (l *inOrder) hangUp() error {
 	close(l.requests)
@@ -69,7 +69,7 @@ func dialHTTP(address string, requests [][]byte, a *answers) (line, error) {
 	return l, nil
 }
 
-func (l *httpLine) send(r request) error {
+func (l *httpLine) send(r dueRequest) error {
 	if _, err := l.conn.Write(l.bodies[r.n%len(l.bodies)]); err != nil {
 		return err
 	}

@@ -11,12 +11,12 @@ import (
 // line takes requests to the server, one behind the other, and tells them when they are answered.
 type line interface {
 	// send sends a request. It does not wait for the answer.
-	send(r request) error
+	send(r dueRequest) error
 	hangUp() error
 }
 
-// request is number n of those that were made, and due at a time.
-type request struct {
+// dueRequest is number n of those that were made, and due at a time.
+type dueRequest struct {
 	n   int
 	due time.Time
 	of  *sent
@@ -51,7 +51,7 @@ type sent struct {
 // send sends a request. It returns false if the line is of no use any more.
 func (s *sent) send(n int, due time.Time) bool {
 	s.all.Add(1)
-	r := request{n, due, s}
+	r := dueRequest{n, due, s}
 	err := s.line.send(r)
 	if err != nil {
 		r.answered(err)
@@ -60,7 +60,7 @@ func (s *sent) send(n int, due time.Time) bool {
 }
 
 // answered notes that the answer to a request is there, or that there will be none.
-func (r *request) answered(err error) {
+func (r *dueRequest) answered(err error) {
 	took, s := time.Since(r.due), r.of
 	s.mu.Lock()
 	if err == nil {

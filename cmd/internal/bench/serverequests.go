@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 	"github.com/fathom-train/fathom/worker/trained"
 	"github.com/fathom-train/fathom/worker/untrained"
@@ -47,7 +48,7 @@ spec:
 	if err != nil {
 		return err
 	}
-	v, err := dataset.NewValues(j.Spec.Data)
+	v, err := request.NewValues(j.Spec.Data)
 	if err != nil {
 		return err
 	}
@@ -56,16 +57,16 @@ spec:
 }
 
 // everyNumber has records with every number below n in every column.
-func everyNumber(v *dataset.Values, n int) iter.Seq[*dataset.Batch] {
+func everyNumber(v *request.Values, n int) iter.Seq[*dataset.Batch] {
 	return func(yield func(*dataset.Batch) bool) {
 		const atOnce = 4096
-		var r dataset.Records
+		var r request.Records
 		for from := 0; from < n; from += atOnce {
 			v.Reset()
 			to := min(n, from+atOnce)
 			for c := range v.Columns() {
 				for i := from; i < to; i++ {
-					if err := v.Add(c, dataset.Int(int64(i))); err != nil {
+					if err := v.Add(c, request.Int(int64(i))); err != nil {
 						panic("fathom: BUG: " + err.Error()) // an integer is a category
 					}
 				}
@@ -94,7 +95,7 @@ func (o *ServeOptions) records(ctx context.Context) (*serveRecords, error) {
 	if err := model.Close(); err != nil {
 		return nil, err
 	}
-	v, err := dataset.NewValues(j.Spec.Data)
+	v, err := request.NewValues(j.Spec.Data)
 	if err != nil {
 		return nil, err
 	}
@@ -165,14 +166,14 @@ func (o *ServeOptions) engineLines(ctx context.Context, r *serveRecords) ([]line
 	}
 	type value struct {
 		column int
-		value  dataset.Value
+		value  request.Value
 	}
 	requests := make([][]value, requestsMade)
 	for n := range requests {
 		o.each(r, n, func(c, _ int, text string, number int64) {
-			v := dataset.Int(number)
+			v := request.Int(number)
 			if len(r.rows) > 0 {
-				v = dataset.Text([]byte(text))
+				v = request.Text([]byte(text))
 			}
 			requests[n] = append(requests[n], value{c, v})
 		})

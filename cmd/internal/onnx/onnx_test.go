@@ -25,6 +25,7 @@ import (
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
@@ -371,7 +372,7 @@ func TestWeightsOfValues(t *testing.T) {
 // TestTextsOfLists: list columns come as JSON.
 func TestTextsOfLists(t *testing.T) {
 	m := newMade(t)
-	reader, err := dataset.NewValues(job.Data{Format: "csv", Rules: job.RulesDefault, Fields: []job.Field{{Name: "f"}}})
+	reader, err := request.NewValues(job.Data{Format: "csv", Rules: job.RulesDefault, Fields: []job.Field{{Name: "f"}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,14 +12,15 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // vocabulary has the keys of the values of one field, by their text.
 type vocabulary struct {
 	field  job.Field
 	keys   map[string]shard.Key
-	reader *dataset.Values
-	read   dataset.Records // the value that was read last
+	reader *request.Values
+	read   request.Records // the value that was read last
 }
 
 // newVocabulary returns an empty one, which reads the items of a list one by one.
@@ -29,7 +30,7 @@ func newVocabulary(d job.Data, f job.Field) (*vocabulary, error) {
 	one.Key, one.Size, one.Weights, one.WithoutKeys = "", 0, "", nil
 	one.Pair = nil
 	d.Fields, d.Dense = []job.Field{one}, nil
-	reader, err := dataset.NewValues(d)
+	reader, err := request.NewValues(d)
 	return &vocabulary{field: f, keys: map[string]shard.Key{}, reader: reader}, err
 }
 
@@ -148,7 +149,7 @@ func (v *vocabulary) addItem(text string) error {
 
 func (v *vocabulary) addText(text string) error {
 	v.reader.Reset()
-	if err := v.reader.Add(0, dataset.Text([]byte(text))); err != nil {
+	if err := v.reader.Add(0, request.Text([]byte(text))); err != nil {
 		return err
 	}
 	v.reader.Take(&v.read, 1)

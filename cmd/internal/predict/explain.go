@@ -6,6 +6,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/network"
 )
 
@@ -37,7 +38,7 @@ func (p *Predictions) prepareExplanations(ctx context.Context) (err error) {
 	return nil
 }
 
-func (p *Predictions) readBackground(ctx context.Context) (*dataset.Raw, error) {
+func (p *Predictions) readBackground(ctx context.Context) (*request.Raw, error) {
 	data, _, err := p.open(ctx, *p.Background, "test")
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trained"
 )
@@ -15,12 +16,12 @@ import (
 // Few scores a few records of plain values without a file in between. It declines whatever needs more than a score and a notice
 // about unknown values, so that Predictions alone words all errors and all other notices.
 type Few struct {
-	values  *dataset.Values // nil if the model is declined
+	values  *request.Values // nil if the model is declined
 	scorer  *network.Scorer
 	met     *network.Unknown
 	checks  []dataset.NumberCheck
 	outputs []string
-	records dataset.Records
+	records request.Records
 }
 
 // Scored has the predictions of some records, one list for each output.
@@ -38,7 +39,7 @@ func NewFew(models *trained.Models) (f *Few, err error) {
 		return &Few{}, nil
 	}
 	f = &Few{outputs: first.Job.Head().Columns(), checks: dataset.NumberChecks(data, first.Manifest.MissingShares())}
-	if f.values, err = dataset.NewValues(data); err != nil {
+	if f.values, err = request.NewValues(data); err != nil {
 		return nil, err
 	}
 	if f.scorer, err = models.Scorer(); err != nil {
@@ -91,19 +92,19 @@ func (f *Few) read(columns map[string][]any, n int) bool {
 }
 
 // plainValue returns a value as a typed column of a file has it.
-func plainValue(x any) (_ dataset.Value, ok bool) {
+func plainValue(x any) (_ request.Value, ok bool) {
 	switch x := x.(type) {
 	case bool:
-		return dataset.Bool(x), true
+		return request.Bool(x), true
 	case string:
-		return dataset.Text([]byte(x)), !strings.HasPrefix(x, "[") // it may be a list that is written as text
+		return request.Text([]byte(x)), !strings.HasPrefix(x, "[") // it may be a list that is written as text
 	case json.Number:
 		if strings.ContainsAny(string(x), ".eE") {
 			number, err := x.Float64()
-			return dataset.Float(number, 64), err == nil
+			return request.Float(number, 64), err == nil
 		}
 		number, err := x.Int64()
-		return dataset.Int(number), err == nil
+		return request.Int(number), err == nil
 	}
-	return dataset.Value{}, x == nil
+	return request.Value{}, x == nil
 }

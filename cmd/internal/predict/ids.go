@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -83,7 +84,7 @@ func (r *Retrieval) writeCompleted(ctx context.Context, out *os.File, columns []
 	blank := r.Model.Request()
 	defer blank.Close() // the caller keeps the model open
 	blank.Keep()
-	to, err := dataset.NewSentFile(out, blank.Sent(), nil)
+	to, err := request.NewSentFile(out, blank.Sent(), nil)
 	if err != nil {
 		return err
 	}
@@ -94,10 +95,10 @@ func (r *Retrieval) writeCompleted(ctx context.Context, out *os.File, columns []
 			return nil
 		})
 	}, func(c *retrieved) error {
-		if !to.Fits(c.sent) || c.sent.Bytes() > dataset.SentBytesMax {
+		if !to.Fits(c.sent) || c.sent.Bytes() > request.SentBytesMax {
 			return fault.Input(fmt.Errorf("the records from number %d on have very long lists, or lists where the model reads single values", c.first+1))
 		}
-		return to.Write(&dataset.Answered{Sent: c.sent, Records: len(c.rows), Scores: unscored})
+		return to.Write(&request.Answered{Sent: c.sent, Records: len(c.rows), Scores: unscored})
 	})
 	return errors.Join(err, to.Close())
 }

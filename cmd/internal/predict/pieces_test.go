@@ -16,6 +16,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/trained"
 	"github.com/fathom-train/fathom/worker/untrained"
 )
@@ -94,7 +95,7 @@ func TestPredictionsDoNotDependOnTheCores(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	scores, err := scorer.Score(t.Context(), &dataset.Records{Batch: *all})
+	scores, err := scorer.Score(t.Context(), &request.Records{Batch: *all})
 	if err != nil {
 		t.Fatal(err)
 	}

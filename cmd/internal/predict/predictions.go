@@ -23,6 +23,7 @@ import (
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/explain"
 	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/report"
@@ -85,7 +86,7 @@ const scored = "these data"
 func New(ctx context.Context, models *trained.Models, d job.Data, split string, o Options) (*Predictions, error) {
 	parallel.SetThreads(runtime.GOMAXPROCS(0))
 	if o.Part.Of > 1 {
-		files, err := dataset.CountTestFiles(ctx, d)
+		files, err := discovery.CountTestFiles(ctx, d)
 		if err != nil {
 			return nil, err
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -80,7 +81,7 @@ func (r *Retrieval) retrieve(ctx context.Context, own []string, c *retrieved, qu
 	return r.ask(r.Model, read, rows, func(q *engine.Request) (err error) {
 		for i := 0; i < len(rows) && r.Model.Data.Events != nil; i++ {
 			if all[i].user, err = r.addUser(q, own, rows[i], &c.strangers); err != nil {
-				return &dataset.RecordError{Record: i, Msg: err.Error()}
+				return &request.RecordError{Record: i, Msg: err.Error()}
 			}
 		}
 		if r.Ranker != nil {
@@ -117,7 +118,7 @@ func (r *Retrieval) rank(ctx context.Context, rows [][]string, i int, u *engine.
 		}
 		return err
 	})
-	if bad := new(dataset.RecordError); errors.As(err, &bad) {
+	if bad := new(request.RecordError); errors.As(err, &bad) {
 		bad.Record = i
 	}
 	return hits, err

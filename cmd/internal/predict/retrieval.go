@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -56,7 +57,7 @@ type retrieved struct {
 	lists                       []listed
 	// unfilled is their part of that count, and sent has them with all columns of the model.
 	unfilled engine.Unfilled
-	sent     *dataset.Sent
+	sent     *request.Sent
 	output
 }
 
@@ -102,7 +103,7 @@ func (r *Retrieval) each(ctx context.Context, columns []string, work func(contex
 
 // located numbers the record of an error from the beginning of the files.
 func (r *Retrieval) located(err error) error {
-	if bad := new(dataset.RecordError); errors.As(err, &bad) {
+	if bad := new(request.RecordError); errors.As(err, &bad) {
 		return fault.Input(fmt.Errorf("record %d of the data: %s", r.Records+int64(bad.Record)+1, bad.Msg))
 	}
 	return err
@@ -127,7 +128,7 @@ func (r *Retrieval) add(q *engine.Request, columns []string, rows [][]string) er
 	for i, row := range rows {
 		for _, name := range columns {
 			if err := q.AddCellOf(&r.Data, q.Column([]byte(name)), r.cell(row, name)); err != nil {
-				return &dataset.RecordError{Record: i, Msg: err.Error()}
+				return &request.RecordError{Record: i, Msg: err.Error()}
 			}
 		}
 	}

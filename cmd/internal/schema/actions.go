@@ -13,6 +13,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 )
 
 var (
@@ -51,8 +52,8 @@ func (d *Draft) readEvents(ctx context.Context, events int64) error {
 	chosen := map[string]bool{}
 	byAction := map[[2]uint64][]int64{} // a purchase after its view is no return
 	ids := dataset.IDsOf(data)
-	var times dataset.TimeCheck
-	bad, err := dataset.ReadEvents(ctx, data, job.Share{}, func(e dataset.Event) error {
+	var times eventlog.TimeCheck
+	bad, err := eventlog.ReadEvents(ctx, data, job.Share{}, func(e eventlog.Event) error {
 		if d.actions[e.Action] == 0 && len(d.actions) <= manyValues {
 			chosen[e.Action] = d.weightOfAction(e.Action) == 1
 		}
@@ -73,7 +74,7 @@ func (d *Draft) readEvents(ctx context.Context, events int64) error {
 		return nil
 	})
 	if err == nil && bad > 0 {
-		if _, err = dataset.ReadEvents(ctx, d.data, job.Share{}, func(dataset.Event) error { return nil }); len(pairs) > 0 {
+		if _, err = eventlog.ReadEvents(ctx, d.data, job.Share{}, func(eventlog.Event) error { return nil }); len(pairs) > 0 {
 			d.warn("%d records are bad, the first at %v", bad, err)
 			err = nil
 		}
@@ -90,7 +91,7 @@ func (d *Draft) readEvents(ctx context.Context, events int64) error {
 }
 
 // checkEventTimes takes a column that is no time out of the job, and says what a log without one cannot do.
-func (d *Draft) checkEventTimes(times dataset.TimeCheck) {
+func (d *Draft) checkEventTimes(times eventlog.TimeCheck) {
 	e := d.data.Events
 	if why := times.Objection(); e.Time != "" && why != "" {
 		d.tell("left out %s: it counts as no time, because %s", quote(e.Time), why)
@@ -109,7 +110,7 @@ func repeatsOf(pairs map[[2]uint64][]int64) (repeats, returns float64) {
 		return 0, 0
 	}
 	slices.Sort(all)
-	pause, again := dataset.VisitPause(all[len(all)/20], all[len(all)-1-len(all)/20]), 0
+	pause, again := eventlog.VisitPause(all[len(all)/20], all[len(all)-1-len(all)/20]), 0
 	for _, times := range pairs {
 		slices.Sort(times)
 		for i := 1; i < len(times); i++ {

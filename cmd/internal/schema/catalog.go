@@ -11,15 +11,16 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // catalogColumns reads those of the catalog as the job will. id is the one with the ids of the items, or nil. logged has those of the log.
 func (d *Draft) catalogColumns(ctx context.Context, logged *column) (columns []*column, id *column, err error) {
-	data, err := dataset.Recognise(ctx, job.Data{Rules: d.data.Rules, Root: d.data.Root, Train: d.data.Catalog, Encoding: d.data.Encoding})
+	data, err := preview.Recognise(ctx, job.Data{Rules: d.data.Rules, Root: d.data.Root, Train: d.data.Catalog, Encoding: d.data.Encoding})
 	if err != nil {
 		return nil, nil, err
 	}
-	t, err := dataset.Look(ctx, data)
+	t, err := preview.Look(ctx, data)
 	if err != nil {
 		return nil, nil, err
 	}

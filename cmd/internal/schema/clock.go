@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // The clock is the column with the time at which a record came about. Tables and event logs find it in the same way.
@@ -55,7 +55,7 @@ func findClock(columns, later []*column, skip func(*column) bool) (found *column
 	var others []string
 	for i, c := range all {
 		switch {
-		case c.name == dataset.PartitionTime && (i > 0 || c.not != ""): // the user has not written it, and will not miss it
+		case c.name == preview.PartitionTime && (i > 0 || c.not != ""): // the user has not written it, and will not miss it
 		case c.not != "":
 			others = append(others, fmt.Sprintf("not %s, because %s", quote(c.name), c.not))
 		case i == 0:
@@ -145,7 +145,7 @@ func (c *clock) sorted() bool {
 func (c *clock) rate(all []*clock, later *column) {
 	latest := !slices.ContainsFunc(all, func(other *clock) bool { return other != c && other.not == "" && other.mostlyLater(c) })
 	plain := !slices.ContainsFunc(wordsOf(c.name), func(w string) bool { return !slices.Contains(clockWords, w) })
-	for _, sign := range []bool{c.time, c.name != dataset.PartitionTime, !c.named(laterWords...), c.precedes(later), c.sorted(), plain, latest} {
+	for _, sign := range []bool{c.time, c.name != preview.PartitionTime, !c.named(laterWords...), c.precedes(later), c.sorted(), plain, latest} {
 		if c.merit *= 2; sign {
 			c.merit++
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // Options are what the user has said.
@@ -41,7 +42,7 @@ type Options struct {
 }
 
 // Tables are looks at the files of the splits. Valid and Test are nil if those have none.
-type Tables struct{ Train, Valid, Test *dataset.Table }
+type Tables struct{ Train, Valid, Test *preview.Table }
 
 // Draft is a proposed job.
 type Draft struct {
@@ -69,7 +70,7 @@ type Draft struct {
 	minCount int
 }
 
-func columnsOf(t *dataset.Table, format string) []*column {
+func columnsOf(t *preview.Table, format string) []*column {
 	columns := make([]*column, len(t.Columns))
 	texts := make([][]string, len(t.Columns))
 	each(len(texts), func(i int) { texts[i] = make([]string, len(t.Rows)) })
@@ -94,7 +95,7 @@ func columnsOf(t *dataset.Table, format string) []*column {
 // New proposes a job for files with columns.
 func New(tables Tables, o Options) (*Draft, error) {
 	t := tables.Train
-	pairs := dataset.Reshape([]*dataset.Table{t, tables.Valid, tables.Test}, func(column string) bool {
+	pairs := preview.Reshape([]*preview.Table{t, tables.Valid, tables.Test}, func(column string) bool {
 		return o.Types[column] != "" || column == o.Label || slices.Contains(o.MoreLabels, column)
 	})
 	columns := columnsOf(t, o.Data.Format)
@@ -210,7 +211,7 @@ func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err erro
 }
 
 // findFields gives every column but the label its type.
-func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sample) error {
+func (d *Draft) findFields(columns []*column, t *preview.Table, o Options, s *sample) error {
 	for _, c := range columns {
 		d.taken[c.name] = true
 	}
@@ -240,7 +241,7 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 		if d.isLabel(c) || (d.hasRole(c) || slices.Contains(spare, c.name)) && o.Types[c.name] == "" {
 			continue
 		}
-		if d.clock == dataset.PartitionTime && slices.Contains(t.TimeParts, c.name) && o.Types[c.name] == "" {
+		if d.clock == preview.PartitionTime && slices.Contains(t.TimeParts, c.name) && o.Types[c.name] == "" {
 			d.fields = append(d.fields, field{Name: c.name, of: c}.leave("it is a part of %s", d.clock))
 			continue
 		}
@@ -312,7 +313,7 @@ func (d *Draft) divide(columns []*column, tables Tables, o Options) (s *sample, 
 }
 
 // validationColumns returns those of the validation files, which may be nil.
-func (d *Draft) validationColumns(t *dataset.Table) []*column {
+func (d *Draft) validationColumns(t *preview.Table) []*column {
 	if t == nil {
 		return nil
 	}
@@ -435,7 +436,7 @@ func (d *Draft) findMissing(later map[string]*column) {
 }
 
 // cause names what may be behind columns that make no sense, after a semicolon, or is empty.
-func cause(t *dataset.Table, o Options) string {
+func cause(t *preview.Table, o Options) string {
 	for _, c := range t.Unusable {
 		if c.Name == o.Label || o.Label == "" && slices.Contains(slices.Concat(labelNames, outcomes), strings.ToLower(c.Name)) {
 			return fmt.Sprintf("; column %q cannot be read: %s", c.Name, c.Why)

@@ -9,12 +9,12 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // table makes a look at n records; row returns a record.
 func table(columns []string, n int, row func(i int) []string) Tables {
-	t := &dataset.Table{Columns: columns, Total: int64(n), Estimated: int64(n)}
+	t := &preview.Table{Columns: columns, Total: int64(n), Estimated: int64(n)}
 	for range columns {
 		t.Stored = append(t.Stored, "binary")
 	}

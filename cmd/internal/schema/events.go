@@ -12,7 +12,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // Roles lists the keys of Options.Columns.
@@ -154,7 +154,7 @@ const untimedColumns = 3
 
 // proposeEvents returns a job if the user has asked for an event log, or if the data are one and have nothing like a label.
 // Otherwise it reports whether they could be one.
-func proposeEvents(ctx context.Context, t *dataset.Table, o Options) (_ *Draft, could bool, err error) {
+func proposeEvents(ctx context.Context, t *preview.Table, o Options) (_ *Draft, could bool, err error) {
 	tabular := o.Data.Weight+o.Data.Group != "" || len(o.MoreLabels) > 0
 	if tabular && o.Events {
 		return nil, false, fault.Input(errors.New("an event log has no sample weights, no groups and at most one label: leave out those flags"))
@@ -186,7 +186,7 @@ func proposeEvents(ctx context.Context, t *dataset.Table, o Options) (_ *Draft, 
 }
 
 // completeEvents decides all else about a log whose user, item and time are known.
-func (d *Draft) completeEvents(ctx context.Context, t *dataset.Table, columns []*column, o Options) error {
+func (d *Draft) completeEvents(ctx context.Context, t *preview.Table, columns []*column, o Options) error {
 	if err := d.findAction(columns, o); err != nil {
 		return fault.Input(err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // lines returns a header and 200 records; row returns what follows the label.
@@ -110,7 +111,7 @@ func TestColumnsThatAreLeftOut(t *testing.T) {
 		}
 		return row
 	})
-	look.Train.Stored[1], look.Train.Unusable = "list<item: struct<item: utf8, at: int64>>", []dataset.UnusableColumn{{Name: "grid", Why: "lists of lists"}}
+	look.Train.Stored[1], look.Train.Unusable = "list<item: struct<item: utf8, at: int64>>", []preview.UnusableColumn{{Name: "grid", Why: "lists of lists"}}
 	d, err := New(look, Options{Data: job.Data{Format: "parquet", Train: []string{"a"}}})
 	if err != nil {
 		t.Fatal(err)

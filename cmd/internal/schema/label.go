@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // label is the column to predict and what counts as positive.
@@ -84,7 +85,7 @@ const byName = "by its name"
 func guessLabel(columns []*column) (found *column, why string, candidates []*column) {
 	having := func(test func(*column) bool) []*column {
 		return slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
-			return len(c.counts) < 2 || strings.HasPrefix(c.name, dataset.AnsweredPrefix) || !test(c)
+			return len(c.counts) < 2 || strings.HasPrefix(c.name, request.AnsweredPrefix) || !test(c)
 		})
 	}
 	for _, name := range labelNames {

@@ -5,18 +5,18 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // The columns of a server's logged lists that name the list and the place in it.
 const (
-	listColumn  = dataset.AnsweredPrefix + "request"
-	placeColumn = dataset.AnsweredPrefix + "position"
+	listColumn  = request.AnsweredPrefix + "request"
+	placeColumn = request.AnsweredPrefix + "position"
 )
 
 // ofAnswer reports whether a server has logged the column, and does not give it to a ranker.
 func (c *column) ofAnswer() bool {
-	return strings.HasPrefix(c.name, dataset.AnsweredPrefix) && !strings.HasPrefix(c.name, dataset.RetrievalPrefix)
+	return strings.HasPrefix(c.name, request.AnsweredPrefix) && !strings.HasPrefix(c.name, request.RetrievalPrefix)
 }
 
 // groupLists makes each logged list a group, unless the user has said otherwise.
@@ -32,7 +32,7 @@ func (d *Draft) followRetrieval() {
 	found := false
 	for i := range d.fields {
 		f := &d.fields[i]
-		if f.left || f.given || f.Type != typeNumeric || !strings.HasPrefix(f.Name, dataset.RetrievalPrefix) || d.isCrossed(f.Name) {
+		if f.left || f.given || f.Type != typeNumeric || !strings.HasPrefix(f.Name, request.RetrievalPrefix) || d.isCrossed(f.Name) {
 			continue
 		}
 		f.Transform = job.TransformStandard

@@ -9,7 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
 // An event log holds out its own events, so its job has only training files. Validation files join them if the user has named
@@ -94,7 +94,7 @@ func sharedFolder(files []string) (folder string) {
 
 // filesOf lists the files that some patterns stand for, without those of other patterns and of the catalog.
 func (d *Draft) filesOf(ctx context.Context, patterns []string, without ...[]string) (names []string, err error) {
-	files, err := dataset.Arrivals(ctx, job.Data{Rules: d.data.Rules, Root: d.data.Root, Train: patterns, Test: slices.Concat(without...), Catalog: d.data.Catalog})
+	files, err := discovery.Arrivals(ctx, job.Data{Rules: d.data.Rules, Root: d.data.Root, Train: patterns, Test: slices.Concat(without...), Catalog: d.data.Catalog})
 	for _, f := range files {
 		names = append(names, f.Name)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // validRecords is the most records of the validation files that are looked at.
@@ -25,7 +25,7 @@ func Look(ctx context.Context, o Options) (_ *Draft, err error) {
 		defer debug.SetGCPercent(debug.SetGCPercent(250))
 		defer runtime.KeepAlive(ballast())
 	}
-	if o.Data, err = dataset.Recognise(ctx, o.Data); err != nil {
+	if o.Data, err = preview.Recognise(ctx, o.Data); err != nil {
 		return nil, err
 	}
 	remarks, err := takeSides(ctx, &o)
@@ -44,7 +44,7 @@ func takeSides(ctx context.Context, o *Options) (remarks []string, err error) {
 	if o.Events || !job.FormatNamed(o.Data.Format).Text {
 		return nil, nil
 	}
-	files, err := dataset.SideFiles(ctx, o.Data)
+	files, err := preview.SideFiles(ctx, o.Data)
 	take := func(role *string, column, what string) {
 		if file := files[filepath.Ext(column)]; file != "" && *role == "" {
 			*role = column
@@ -66,7 +66,7 @@ func look(ctx context.Context, o Options) (_ *Draft, err error) {
 		return lookSparse(ctx, o)
 	}
 	var t Tables
-	t.Train, err = dataset.LookAt(ctx, d, "train", sampleRecords)
+	t.Train, err = preview.LookAt(ctx, d, "train", sampleRecords)
 	if err != nil {
 		return nil, err
 	}
@@ -75,10 +75,10 @@ func look(ctx context.Context, o Options) (_ *Draft, err error) {
 		return made, err
 	}
 	if len(d.Valid) > 0 {
-		t.Valid, err = dataset.LookAt(ctx, d, "valid", validRecords)
+		t.Valid, err = preview.LookAt(ctx, d, "valid", validRecords)
 	}
 	if err == nil && len(d.Test) > 0 {
-		t.Test, err = dataset.LookAt(ctx, d, "test", 1) // for its columns
+		t.Test, err = preview.LookAt(ctx, d, "test", 1) // for its columns
 	}
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // sparseLines is the most lines of libsvm or libffm files that are looked at. They can be long.
@@ -21,7 +21,7 @@ func lookSparse(ctx context.Context, o Options) (*Draft, error) {
 	if len(o.Types) > 0 || o.Data.Weight != "" && o.Data.Weight != job.WeightFile || !slices.Contains([]string{"", job.QueryColumn, job.QueryFile}, o.Data.Group) {
 		return nil, fault.Input(fmt.Errorf("--type, --weight and --group name columns, and %s files have none but %s: edit the job's fields", o.Data.Format, job.QueryColumn))
 	}
-	fields, err := dataset.SparseFields(ctx, o.Data)
+	fields, err := preview.SparseFields(ctx, o.Data)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +136,7 @@ func readLines(ctx context.Context, d job.Data) (labels, queries, features *colu
 	d.Quotes = job.QuotesNone
 	d.Header = new(false)
 	d.Weight = ""
-	t, err := dataset.LookAt(ctx, d, "train", sparseLines)
+	t, err := preview.LookAt(ctx, d, "train", sparseLines)
 	if err != nil {
 		return nil, nil, nil, err
 	}

@@ -7,19 +7,20 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
 // A table of many files has columns that come and go, and folders that stand for a time.
 
 // withoutAdded leaves out the columns that the first file lacks. Event logs and catalogs need their columns in every file.
-func withoutAdded(columns []*column, t *dataset.Table) []*column {
+func withoutAdded(columns []*column, t *preview.Table) []*column {
 	return slices.DeleteFunc(columns, func(c *column) bool {
-		return slices.ContainsFunc(t.Partial, func(p dataset.PartialColumn) bool { return p.Name == c.name && p.Since != "" })
+		return slices.ContainsFunc(t.Partial, func(p preview.PartialColumn) bool { return p.Name == c.name && p.Since != "" })
 	})
 }
 
 // checkPartial refuses a file that lacks a label, the weights or the groups, as training would.
-func (d *Draft) checkPartial(t *dataset.Table) error {
+func (d *Draft) checkPartial(t *preview.Table) error {
 	for _, p := range t.Partial {
 		if p.Name == d.data.Weight || p.Name == d.data.Group || slices.ContainsFunc(d.labels, func(l *label) bool { return l.name == p.Name }) {
 			return p.Required
@@ -30,11 +31,11 @@ func (d *Draft) checkPartial(t *dataset.Table) error {
 
 // spareTimes returns the columns of folders that only repeat the date of a clock, which may be nil. As features they would
 // make the model depend on the table's layout, and every request would need them.
-func spareTimes(columns []*column, t *dataset.Table, clock *column) (names []string) {
+func spareTimes(columns []*column, t *preview.Table, clock *column) (names []string) {
 	for _, c := range columns {
 		switch {
 		case c == clock:
-		case c.name == dataset.PartitionTime:
+		case c.name == preview.PartitionTime:
 			names = append(names, c.name)
 			if c.onTheDayOf(clock) {
 				names = append(names, t.TimeParts[:min(len(t.TimeParts), 3)]...) // the clock may lack the hour
@@ -66,8 +67,8 @@ func (c *column) onTheDayOf(clock *column) bool {
 const partialNamed = 8
 
 // describeTable remarks on the time of the folders, and on the columns that only some files have.
-func (d *Draft) describeTable(t *dataset.Table, columns []*column) {
-	if d.clock == dataset.PartitionTime && len(t.TimeParts) > 0 {
+func (d *Draft) describeTable(t *preview.Table, columns []*column) {
+	if d.clock == preview.PartitionTime && len(t.TimeParts) > 0 {
 		remark := fmt.Sprintf("the folders %s give the time of a record, as the column %s", strings.Join(t.TimeParts, ", "), d.clock)
 		if d.reads(d.clock) {
 			remark += "; records to score need such folders, or that column"
@@ -92,7 +93,7 @@ func (d *Draft) reads(name string) bool {
 }
 
 // lifetime says from or until when a column exists: by the clock, which may be nil, or else by the files.
-func lifetime(p dataset.PartialColumn, c, clock *column) string {
+func lifetime(p preview.PartialColumn, c, clock *column) string {
 	since, until := p.Since, p.Until
 	if clock != nil && clock != c && c.present > 0 {
 		since, until = spanOf(c, clock)

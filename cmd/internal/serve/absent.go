@@ -5,17 +5,17 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // checkAbsent decides whether a request may leave out a column for which no catalog or event log has a value. unread has
 // the request's other names. The error completes "the record has".
-func checkAbsent(r *engine.Request, c int, unread *dataset.UnreadNames) error {
-	if r.Kind(c) == dataset.ExtraColumn {
+func checkAbsent(r *engine.Request, c int, unread *request.UnreadNames) error {
+	if r.Kind(c) == request.ExtraColumn {
 		return nil
 	}
-	return dataset.CheckAbsent(&r.Model().Data, r.Columns()[c], unread)
+	return request.CheckAbsent(&r.Model().Data, r.Columns()[c], unread)
 }
 
 // checkColumns refuses the request that was read if a record lacks a column that it must have.
@@ -36,7 +36,7 @@ func (d *reader) checkColumns() error {
 func foreignRequest(r *engine.Request) error {
 	var names []string
 	for c, name := range r.Columns() {
-		if r.Kind(c) == dataset.ExtraColumn {
+		if r.Kind(c) == request.ExtraColumn {
 			continue
 		}
 		namesItems := r.Completes(c) && !r.Model().Supplies(name)

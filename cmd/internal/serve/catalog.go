@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -21,20 +22,20 @@ import (
 const catalogEvery = time.Second
 
 // catalogFiles returns them with their sizes and versions.
-func (f *followed) catalogFiles(ctx context.Context) ([]dataset.Arrived, error) {
+func (f *followed) catalogFiles(ctx context.Context) ([]discovery.Arrived, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	return dataset.Arrivals(ctx, job.Data{Rules: job.RulesDefault, Train: f.catalog})
+	return discovery.Arrivals(ctx, job.Data{Rules: job.RulesDefault, Train: f.catalog})
 }
 
 // readCatalog is what some files have. All versions share it.
 type readCatalog struct {
-	files []dataset.Arrived
+	files []discovery.Arrived
 	items *dataset.Catalog
 }
 
 // loadCatalog gives a version the items of some files, which were listed before.
-func (f *followed) loadCatalog(ctx context.Context, v *version, files []dataset.Arrived) error {
+func (f *followed) loadCatalog(ctx context.Context, v *version, files []discovery.Arrived) error {
 	var err error
 	if last := f.lastRead.Load(); last != nil && len(files) > 0 && slices.Equal(last.files, files) {
 		err = v.model.ShareCatalog(ctx, last.items, f.catalog, f.text)
@@ -54,7 +55,7 @@ func (f *followed) loadCatalog(ctx context.Context, v *version, files []dataset.
 func (f *followed) followCatalog(ctx context.Context) {
 	tick := time.NewTicker(catalogEvery)
 	defer tick.Stop()
-	var before []dataset.Arrived
+	var before []discovery.Arrived
 	for {
 		select {
 		case <-ctx.Done():
@@ -63,7 +64,7 @@ func (f *followed) followCatalog(ctx context.Context) {
 		}
 		files, err := f.catalogFiles(ctx)
 		// A file that is written in place must stand still first, because a part of it may be a valid catalog.
-		if err == nil && !slices.Equal(files, before) && slices.ContainsFunc(files, func(f dataset.Arrived) bool { return !f.Whole }) {
+		if err == nil && !slices.Equal(files, before) && slices.ContainsFunc(files, func(f discovery.Arrived) bool { return !f.Whole }) {
 			before = files
 			continue
 		}
@@ -76,7 +77,7 @@ func (f *followed) followCatalog(ctx context.Context) {
 	}
 }
 
-func (f *followed) updateCatalogs(ctx context.Context, files []dataset.Arrived) (failed error) {
+func (f *followed) updateCatalogs(ctx context.Context, files []discovery.Arrived) (failed error) {
 	if f.table != nil && slices.Equal(files, f.table.files) {
 		return f.table.err
 	} else if f.table != nil {

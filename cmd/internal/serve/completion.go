@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -48,7 +48,7 @@ func (c *completion) fill(column, n int) (whole bool, err error) {
 			err = c.items.Give(c.request, column, item, from)
 		} else {
 			whole = false
-			err = c.request.Add(column, dataset.Value{})
+			err = c.request.Add(column, request.Value{})
 		}
 	}
 	return whole, err

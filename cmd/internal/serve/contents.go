@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // lists are the numbers of the lists of InferTensorContents that have the elements of a datatype.
@@ -46,12 +46,12 @@ type listed struct {
 	several  []byte // elements that lie one behind the other
 }
 
-func (e *listed) next() (dataset.Value, error) {
+func (e *listed) next() (request.Value, error) {
 	for len(e.several) == 0 {
 		switch c := &e.contents; {
 		case c.next():
 			if c.num == e.list && e.list == 8 && c.kind == protowire.BytesType {
-				return dataset.Text(c.value), nil
+				return request.Text(c.value), nil
 			}
 			if c.num == e.list && (c.kind == protowire.BytesType || c.kind == elementKinds[e.list]) {
 				e.several = c.value
@@ -61,37 +61,37 @@ func (e *listed) next() (dataset.Value, error) {
 				e.contents = fields{rest: e.input.value}
 			}
 		default:
-			return dataset.Value{}, errCount
+			return request.Value{}, errCount
 		}
 	}
 	return e.element(), nil
 }
 
 // element takes the next one of several.
-func (e *listed) element() dataset.Value {
+func (e *listed) element() request.Value {
 	switch e.list {
 	case 6:
 		x, n := protowire.ConsumeFixed32(e.several)
 		e.several = e.several[n:]
-		return dataset.Float(float64(math.Float32frombits(x)), 32)
+		return request.Float(float64(math.Float32frombits(x)), 32)
 	case 7:
 		x, n := protowire.ConsumeFixed64(e.several)
 		e.several = e.several[n:]
-		return dataset.Float(math.Float64frombits(x), 64)
+		return request.Float(math.Float64frombits(x), 64)
 	}
 	x, n := protowire.ConsumeVarint(e.several)
 	e.several = e.several[n:]
 	switch e.list {
 	case 1:
-		return dataset.Bool(x != 0)
+		return request.Bool(x != 0)
 	case 2:
-		return dataset.Int(int64(int32(x)))
+		return request.Int(int64(int32(x)))
 	case 3:
-		return dataset.Int(int64(x))
+		return request.Int(int64(x))
 	case 4:
-		return dataset.Int(int64(uint32(x)))
+		return request.Int(int64(uint32(x)))
 	}
-	return dataset.Uint(x)
+	return request.Uint(x)
 }
 
 func (e *listed) end() error {

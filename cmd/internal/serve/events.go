@@ -12,7 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/serve/intake"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 	"github.com/fathom-train/fathom/worker/trained"
 )
@@ -136,9 +136,9 @@ func (f *followed) take(ctx context.Context, body *sentEvents) (found receipt, e
 	if len(body.Events) > intake.BatchMax {
 		return found, failure{http.StatusRequestEntityTooLarge, fmt.Errorf("the request has more than %d events: send fewer at a time", intake.BatchMax)}
 	}
-	all, now, model := make([]dataset.SentEvent, len(body.Events)), time.Now(), f.standing.Load().current.model
+	all, now, model := make([]eventlog.SentEvent, len(body.Events)), time.Now(), f.standing.Load().current.model
 	for i, e := range body.Events {
-		all[i] = dataset.SentEvent{User: e.User.trimmed(), Item: e.Item.trimmed(), Action: e.Action.trimmed(), Request: e.Request.trimmed()}
+		all[i] = eventlog.SentEvent{User: e.User.trimmed(), Item: e.Item.trimmed(), Action: e.Action.trimmed(), Request: e.Request.trimmed()}
 		// Events without a time keep their order.
 		if all[i].Time, err = f.events.Time(e.Time.trimmed(), now.Add(time.Duration(i)*time.Microsecond)); err == nil {
 			err = cmp.Or(f.events.Check(all[i]), model.CheckAction(all[i].Action))

@@ -11,7 +11,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -19,7 +19,7 @@ import (
 type itemTable struct {
 	items atomic.Pointer[engine.Catalog]
 	// files are those that were last read, and err is why they are not in service.
-	files []dataset.Arrived
+	files []discovery.Arrived
 	err   error
 }
 
@@ -66,7 +66,7 @@ func (f *followed) items() *engine.Catalog {
 }
 
 // loadTable reads some files, which were listed before.
-func (f *followed) loadTable(ctx context.Context, files []dataset.Arrived) error {
+func (f *followed) loadTable(ctx context.Context, files []discovery.Arrived) error {
 	items, err := f.standing.Load().current.model.ReadItems(ctx, f.catalog, f.text)
 	if old := f.items(); err == nil && old != nil && old.Columns[0] != items.Columns[0] {
 		err = fmt.Errorf("its first column is now %q, but requests name their items in %q: put that first, or restart the server", items.Columns[0], old.Columns[0])

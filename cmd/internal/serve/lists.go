@@ -8,6 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // list reads the values of a multi-valued column.
@@ -78,7 +79,7 @@ func (d *reader) pair(c int, list string) error {
 		return errEncoding
 	}
 	if d.request.Unpacks(c) { // its fields know the names of the members
-		d.items = append(d.items, dataset.Text([]byte(list)))
+		d.items = append(d.items, request.Text([]byte(list)))
 		return nil
 	}
 	n, ok := dataset.ParseTree(list)
@@ -89,7 +90,7 @@ func (d *reader) pair(c int, list string) error {
 	if !ok {
 		return errNested
 	}
-	d.items = append(d.items, dataset.Text([]byte(entry.Key)))
+	d.items = append(d.items, request.Text([]byte(entry.Key)))
 	d.weights = append(d.weights, entry.Number)
 	return nil
 }
@@ -109,7 +110,7 @@ func (d *reader) weighted(c int) error {
 		if len(d.items) == 0 && d.isBinary(name) {
 			return d.binary()
 		}
-		d.items = append(d.items, dataset.Text(d.scratch[from:]))
+		d.items = append(d.items, request.Text(d.scratch[from:]))
 		v, err := d.json.ReadValue()
 		if err != nil {
 			return err

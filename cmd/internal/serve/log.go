@@ -22,6 +22,7 @@ import (
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -30,7 +31,7 @@ const (
 	logFileTime  = 10 * time.Minute
 	logFileBytes = 256 << 20
 	// logWaitingBytes limits the requests that wait to be written. A request that was too large to keep exceeds it alone.
-	logWaitingBytes = dataset.SentBytesMax
+	logWaitingBytes = request.SentBytesMax
 	// logPause is how long logging pauses after a file could not be written.
 	logPause = 10 * time.Second
 	// irregularSuffix ends the name of the folder for requests that do not fit their model's schema.
@@ -61,7 +62,7 @@ type requestLog struct {
 type logged struct {
 	folder string
 	bytes  int64
-	dataset.Answered
+	request.Answered
 	shown *shown
 	// members is how many the log has met when it writes the list.
 	members int
@@ -75,7 +76,7 @@ type logWriter interface {
 	Close() error
 }
 
-type sentFile struct{ *dataset.SentFile }
+type sentFile struct{ *request.SentFile }
 
 func (f sentFile) fits(a *logged) bool   { return a.shown == nil && f.Fits(a.Sent) }
 func (f sentFile) write(a *logged) error { return f.Write(&a.Answered) }
@@ -97,7 +98,7 @@ func newRequestLog(ctx context.Context, c Config, m *metrics) (*requestLog, erro
 	}
 	for _, column := range c.LogKeep {
 		if reserved(column) {
-			return nil, fault.Input(fmt.Errorf("--log-keep %q: want the name of a column that does not begin with %s", column, dataset.AnsweredPrefix))
+			return nil, fault.Input(fmt.Errorf("--log-keep %q: want the name of a column that does not begin with %s", column, request.AnsweredPrefix))
 		}
 	}
 	l := &requestLog{dir: c.LogRequests, share: c.LogShare, log: c.Log, written: m.logged.WithLabelValues("written"), lost: m.logged.WithLabelValues("lost"),
@@ -148,7 +149,7 @@ func (l *requestLog) add(name string, r *engine.Request) {
 	if s.Irregular() {
 		name += irregularSuffix
 	}
-	a := dataset.Answered{Sent: s, Records: r.N, Scores: slices.Clone(r.Scores()), Model: r.Model().Hash, Time: r.Stages.Begun}
+	a := request.Answered{Sent: s, Records: r.N, Scores: slices.Clone(r.Scores()), Model: r.Model().Hash, Time: r.Stages.Begun}
 	l.offer(logged{folder: name, bytes: s.Bytes(), Answered: a})
 }
 
@@ -256,7 +257,7 @@ func (l *requestLog) begin(a *logged) (*logFile, error) {
 		f.logWriter = newShownFile(file, a.shown.layout, l.members)
 		return f, nil
 	}
-	sent, err := dataset.NewSentFile(file, a.Sent, nil)
+	sent, err := request.NewSentFile(file, a.Sent, nil)
 	if err != nil {
 		return nil, errors.Join(err, file.Close(), os.Remove(file.Name()))
 	}

@@ -2,15 +2,14 @@ package serve
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"encoding/json/jsontext"
-
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // This file finds the columns among the members of a record. A member with exactly the name of a column is read at once.
@@ -191,7 +190,7 @@ func (d *reader) objectInOtherWords(kind jsontext.Kind, below []int) (object []b
 		return nil, nil
 	}
 	var value jsontext.Value
-	object = dataset.ObjectIn(d.json.UnreadBuffer(), func() []byte {
+	object = request.ObjectIn(d.json.UnreadBuffer(), func() []byte {
 		value, err = d.json.ReadValue()
 		return value
 	})

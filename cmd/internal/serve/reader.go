@@ -3,16 +3,15 @@ package serve
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"unicode/utf8"
 
-	"encoding/json/jsontext"
-
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -34,7 +33,7 @@ type reader struct {
 	excused []bool
 	// lacking has, by column, the first record that neither has it nor gets it from the catalog, or -1.
 	lacking []int
-	unread  dataset.UnreadNames
+	unread  request.UnreadNames
 	// what and number name the record that is being read. The number is -1 if it is in no list.
 	what   string
 	number int
@@ -61,7 +60,7 @@ type reader struct {
 	reworded bool
 
 	scratch []byte // strings that had escapes, or are in a list
-	items   []dataset.Value
+	items   []request.Value
 	weights []float64
 }
 
@@ -315,11 +314,11 @@ func (d *reader) fill(c, n int) (err error) {
 	} else if d.lacking[c] < 0 {
 		d.lacking[c] = has
 	}
-	if !whole && d.objection == nil && !d.excused[c] && d.request.Kind(c) != dataset.ExtraColumn && !d.request.Completes(c) {
+	if !whole && d.objection == nil && !d.excused[c] && d.request.Kind(c) != request.ExtraColumn && !d.request.Completes(c) {
 		d.objection = fmt.Errorf("record %d has no column %q", has, d.request.Columns()[c])
 	}
 	for d.request.Count(c) < n {
-		if err := d.request.Add(c, dataset.Value{}); err != nil {
+		if err := d.request.Add(c, request.Value{}); err != nil {
 			return err
 		}
 	}
@@ -340,7 +339,7 @@ func (d *reader) complete(c, n int) (whole bool, err error) {
 func (d *reader) value(c int) error {
 	kind := d.json.PeekKind()
 	// What is only logged may be any JSON, and is logged as that.
-	verbatim := (kind == '[' && !d.tensors || kind == '{') && d.request.Kind(c) == dataset.ExtraColumn
+	verbatim := (kind == '[' && !d.tensors || kind == '{') && d.request.Kind(c) == request.ExtraColumn
 	switch {
 	case kind == '[' && !verbatim:
 		return d.list(c)
@@ -352,7 +351,7 @@ func (d *reader) value(c int) error {
 		return err
 	}
 	if verbatim {
-		return d.request.Add(c, dataset.Text(bytes.ToValidUTF8(v, []byte("\ufffd"))))
+		return d.request.Add(c, request.Text(bytes.ToValidUTF8(v, []byte("\ufffd"))))
 	}
 	x, err := d.scalar(v)
 	if err != nil {
@@ -363,25 +362,25 @@ func (d *reader) value(c int) error {
 
 // scalar is a value that is neither list nor object. A number is read as a text file that has the
 // same characters.
-func (d *reader) scalar(v jsontext.Value) (dataset.Value, error) {
+func (d *reader) scalar(v jsontext.Value) (request.Value, error) {
 	switch v.Kind() {
 	case 'n':
-		return dataset.Value{}, nil
+		return request.Value{}, nil
 	case 't', 'f':
-		return dataset.Bool(v.Kind() == 't'), nil
+		return request.Bool(v.Kind() == 't'), nil
 	case '"':
 		s, err := d.unquote(v)
-		return dataset.Text(s), err
+		return request.Text(s), err
 	case '0':
 		if e := exponent(v); e > 0 && v[e+1] >= '0' && v[e+1] <= '9' && bytes.IndexByte(v, '.') < 0 {
 			// In a file 1e5 may be a code. Here it is a number, which programs write as 1e+5.
 			from := len(d.scratch)
 			d.scratch = append(append(append(d.scratch, v[:e+1]...), '+'), v[e+1:]...)
-			return dataset.Text(d.scratch[from:]), nil
+			return request.Text(d.scratch[from:]), nil
 		}
-		return dataset.Text(v), nil
+		return request.Text(v), nil
 	}
-	return dataset.Value{}, errNested
+	return request.Value{}, errNested
 }
 
 var errNested = errors.New("lists and objects have only texts, numbers, true, false and null in them")

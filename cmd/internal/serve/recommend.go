@@ -13,7 +13,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/cmd/internal/serve/intake"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -227,7 +227,7 @@ func (to *recommendation) readLogged(q *engine.Request, w *recommendRequest, liv
 			u.Add(string(e.Item), e.Action.trimmed())
 			continue
 		}
-		at, err := dataset.EventTime(string(e.Time), &q.Model().Data)
+		at, err := eventlog.EventTime(string(e.Time), &q.Model().Data)
 		if err != nil {
 			return nil, fmt.Errorf("events: %w", err)
 		}

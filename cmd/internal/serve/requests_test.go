@@ -20,6 +20,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/untrained"
 )
 
@@ -31,12 +32,12 @@ data: {format: csv, train: [t.csv], fields: [{name: user}, {name: tags, separato
 	if err != nil {
 		tb.Fatal(err)
 	}
-	v, err := dataset.NewValues(j.Spec.Data)
+	v, err := request.NewValues(j.Spec.Data)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	var known dataset.Records
-	for c, x := range []dataset.Value{dataset.Int(17), dataset.Text([]byte("a|b")), dataset.Int(3)} {
+	var known request.Records
+	for c, x := range []request.Value{request.Int(17), request.Text([]byte("a|b")), request.Int(3)} {
 		if err := v.Add(c, x); err != nil {
 			tb.Fatal(err)
 		}

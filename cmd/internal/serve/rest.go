@@ -10,7 +10,7 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/text/show"
 	program "github.com/fathom-train/fathom/proto/version"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -92,11 +92,11 @@ func inputsOf(q *engine.Request) (all []metadataTensor) {
 	for c, name := range q.Columns() {
 		in := metadataTensor{name, "BYTES", []int64{-1}}
 		switch q.Kind(c) {
-		case dataset.NumberColumn:
+		case request.NumberColumn:
 			in.Datatype = "FP64"
-		case dataset.VectorColumn:
+		case request.VectorColumn:
 			in.Datatype, in.Shape = "FP32", []int64{-1, int64(q.DenseSize(c))}
-		case dataset.ListColumn:
+		case request.ListColumn:
 			in.Shape = []int64{-1, -1}
 		}
 		all = append(all, in)

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -96,7 +96,7 @@ func (s *Server) inArm(logs bool, read func(*engine.Request) error) (*engine.Req
 	lacksColumn := false
 	q, err := f.begin("", true, func(q *engine.Request) error {
 		err := read(q)
-		if _, lacksColumn = errors.AsType[*dataset.AbsentError](err); lacksColumn {
+		if _, lacksColumn = errors.AsType[*request.AbsentError](err); lacksColumn {
 			return nil // the user's version may not need it
 		}
 		return err

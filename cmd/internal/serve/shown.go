@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -190,5 +190,5 @@ func (all *members) add(s *shown) {
 
 // reserved reports whether the log has a name for itself.
 func reserved(name string) bool {
-	return name == "" || strings.HasPrefix(strings.ToLower(name), dataset.AnsweredPrefix)
+	return name == "" || strings.HasPrefix(strings.ToLower(name), request.AnsweredPrefix)
 }

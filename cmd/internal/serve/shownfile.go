@@ -11,6 +11,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // shownGroupBytes is about how large the values of a row group are.
@@ -30,7 +31,7 @@ type shownFile struct {
 }
 
 func newShownFile(w io.WriteSeeker, l layout, met members) *shownFile {
-	const own = dataset.AnsweredPrefix
+	const own = request.AnsweredPrefix
 	f := &shownFile{layout: l, members: len(met)}
 	f.addText(own+"request", func(s *shown, _ int) string { return s.request })
 	f.addText(own+"version", func(s *shown, _ int) string { return s.version })

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -67,7 +67,7 @@ func (f *followed) begin(text string, named bool, read func(*engine.Request) err
 	if err = readOrClose(q, read); err == nil {
 		return q, nil
 	}
-	absent, ok := errors.AsType[*dataset.AbsentError](err)
+	absent, ok := errors.AsType[*request.AbsentError](err)
 	if !ok || named {
 		return nil, err
 	}

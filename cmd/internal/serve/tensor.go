@@ -8,7 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -57,7 +57,7 @@ func (t *tensor) size() (records, each int, err error) {
 type elements interface {
 	// fits fails if the way that they are written contradicts the size of the tensor.
 	fits(records, each int) error
-	next() (dataset.Value, error)
+	next() (request.Value, error)
 	// end fails if elements are left over.
 	end() error
 }
@@ -72,7 +72,7 @@ type inputs struct {
 	given          []bool // by column: it was read in the first pass
 	added          int
 	unread         error // names the first tensor that the model does not read
-	unreadNames    dataset.UnreadNames
+	unreadNames    request.UnreadNames
 }
 
 // read calls pass, which calls add with each tensor, and then checks the request.
@@ -103,7 +103,7 @@ func (in *inputs) read(r *engine.Request, items *completion, strict bool, pass f
 				return fmt.Errorf("the inputs have %w (in a tensor, NaN and the empty string stand for null)", err)
 			}
 		}
-		if strict && r.N > 0 && !given && r.Kind(c) != dataset.ExtraColumn {
+		if strict && r.N > 0 && !given && r.Kind(c) != request.ExtraColumn {
 			return fmt.Errorf("there is no input for column %q", name)
 		}
 	}
@@ -153,7 +153,7 @@ func (t *tensor) add(r *engine.Request, c int, of elements) error {
 	if err := of.fits(records, each); err != nil {
 		return t.fault(fmt.Errorf("shape %v: %w", t.shape, err))
 	}
-	var items []dataset.Value
+	var items []request.Value
 	for n := range records {
 		items = items[:0]
 		values := each
@@ -174,7 +174,7 @@ func (t *tensor) add(r *engine.Request, c int, of elements) error {
 		switch {
 		case each == 1:
 		case values == 0:
-			err = r.Add(c, dataset.Value{})
+			err = r.Add(c, request.Value{})
 		default:
 			err = r.AddList(c, items, nil)
 		}
@@ -205,25 +205,25 @@ type raw struct {
 	data     []byte
 }
 
-func (e *raw) next() (dataset.Value, error) {
+func (e *raw) next() (request.Value, error) {
 	if string(e.datatype) == "BYTES" {
 		if len(e.data) < 4 {
-			return dataset.Value{}, errCount
+			return request.Value{}, errCount
 		}
 		n := int64(binary.LittleEndian.Uint32(e.data))
 		if e.data = e.data[4:]; n > int64(len(e.data)) {
-			return dataset.Value{}, errCount
+			return request.Value{}, errCount
 		}
 		text := e.data[:n]
 		e.data = e.data[n:]
-		return dataset.Text(text), nil
+		return request.Text(text), nil
 	}
 	size, ok := sizes[string(e.datatype)]
 	if !ok {
-		return dataset.Value{}, fmt.Errorf("datatype %q is not one of the protocol", show.Clip(string(e.datatype), 40))
+		return request.Value{}, fmt.Errorf("datatype %q is not one of the protocol", show.Clip(string(e.datatype), 40))
 	}
 	if len(e.data) < size {
-		return dataset.Value{}, errCount
+		return request.Value{}, errCount
 	}
 	x := element(e.datatype, e.data)
 	e.data = e.data[size:]
@@ -238,37 +238,37 @@ func (e *raw) end() error {
 }
 
 // element decodes the first element of b.
-func element(datatype, b []byte) dataset.Value {
+func element(datatype, b []byte) request.Value {
 	le := binary.LittleEndian
 	switch string(datatype) {
 	case "BOOL":
-		return dataset.Bool(b[0] != 0)
+		return request.Bool(b[0] != 0)
 	case "UINT8":
-		return dataset.Int(int64(b[0]))
+		return request.Int(int64(b[0]))
 	case "UINT16":
-		return dataset.Int(int64(le.Uint16(b)))
+		return request.Int(int64(le.Uint16(b)))
 	case "UINT32":
-		return dataset.Int(int64(le.Uint32(b)))
+		return request.Int(int64(le.Uint32(b)))
 	case "UINT64":
-		return dataset.Uint(le.Uint64(b))
+		return request.Uint(le.Uint64(b))
 	case "INT8":
-		return dataset.Int(int64(int8(b[0])))
+		return request.Int(int64(int8(b[0])))
 	case "INT16":
-		return dataset.Int(int64(int16(le.Uint16(b))))
+		return request.Int(int64(int16(le.Uint16(b))))
 	case "INT32":
-		return dataset.Int(int64(int32(le.Uint32(b))))
+		return request.Int(int64(int32(le.Uint32(b))))
 	case "INT64":
-		return dataset.Int(int64(le.Uint64(b)))
+		return request.Int(int64(le.Uint64(b)))
 	case "FP16":
 		var x [1]float32
 		embedding.Decode(embedding.F16, x[:], b[:2])
-		return dataset.Float(float64(x[0]), 32)
+		return request.Float(float64(x[0]), 32)
 	case "BF16":
-		return dataset.Float(float64(math.Float32frombits(uint32(le.Uint16(b))<<16)), 32)
+		return request.Float(float64(math.Float32frombits(uint32(le.Uint16(b))<<16)), 32)
 	case "FP32":
-		return dataset.Float(float64(math.Float32frombits(le.Uint32(b))), 32)
+		return request.Float(float64(math.Float32frombits(le.Uint32(b))), 32)
 	}
-	return dataset.Float(math.Float64frombits(le.Uint64(b)), 64)
+	return request.Float(math.Float64frombits(le.Uint64(b)), 64)
 }
 
 // appendRaw appends float32 values in the binary form.

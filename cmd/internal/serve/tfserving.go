@@ -3,15 +3,14 @@ package serve
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 
-	"encoding/json/jsontext"
-
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -182,7 +181,7 @@ func (d *reader) binary() error {
 	if d.scratch, err = encoding.AppendDecode(d.scratch, bytes.TrimRight(text, "=\r\n")); err != nil {
 		return fmt.Errorf("%s: %w", base64Key, err)
 	}
-	d.items = append(d.items, dataset.Text(d.scratch[from:]))
+	d.items = append(d.items, request.Text(d.scratch[from:]))
 	if d.json.PeekKind() != '}' {
 		return errors.New("an object with " + base64Key + " cannot have other members")
 	}

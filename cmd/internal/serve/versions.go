@@ -13,7 +13,7 @@ import (
 
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 	"github.com/fathom-train/fathom/worker/trained"
 )
@@ -30,7 +30,7 @@ type version struct {
 	published time.Time
 	usage     usage
 	// catalogFiles are those that were last read for it, and catalogError is why they are not in service.
-	catalogFiles []dataset.Arrived
+	catalogFiles []discovery.Arrived
 	catalogError error
 }
 

@@ -2,14 +2,13 @@ package serve
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strconv"
 
-	"encoding/json/jsontext"
-
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // written iterates over the elements of a JSON tensor, which are in one flat list or in a list for each record.
@@ -64,52 +63,52 @@ func (e *written) fits(records, each int) error {
 
 var errObject = errors.New("an element of a tensor cannot be an object")
 
-func (e *written) next() (dataset.Value, error) {
+func (e *written) next() (request.Value, error) {
 	for e.json.PeekKind() == '[' || e.json.PeekKind() == ']' {
 		if _, err := e.json.ReadToken(); err != nil {
-			return dataset.Value{}, err
+			return request.Value{}, err
 		}
 	}
 	v, err := e.json.ReadValue()
 	if err != nil {
-		return dataset.Value{}, errCount
+		return request.Value{}, errCount
 	}
 	switch v.Kind() {
 	case 'n':
-		return dataset.Value{}, nil
+		return request.Value{}, nil
 	case 't', 'f':
-		return dataset.Bool(v.Kind() == 't'), nil
+		return request.Bool(v.Kind() == 't'), nil
 	case '"':
 		from := len(e.text)
 		e.text, err = jsontext.AppendUnquote(e.text, v)
-		return dataset.Text(e.text[from:]), err
+		return request.Text(e.text[from:]), err
 	case '0':
 		return e.number(string(v))
 	}
-	return dataset.Value{}, errObject
+	return request.Value{}, errObject
 }
 
 // number parses an element according to the tensor's datatype.
-func (e *written) number(text string) (x dataset.Value, err error) {
+func (e *written) number(text string) (x request.Value, err error) {
 	switch e.datatype {
 	case "INT8", "INT16", "INT32", "INT64":
 		var n int64
 		n, err = strconv.ParseInt(text, 10, 64)
-		x = dataset.Int(n)
+		x = request.Int(n)
 	case "UINT8", "UINT16", "UINT32", "UINT64":
 		var n uint64
 		n, err = strconv.ParseUint(text, 10, 64)
-		x = dataset.Uint(n)
+		x = request.Uint(n)
 	case "FP16", "BF16", "FP32":
 		var n float64
 		n, err = strconv.ParseFloat(text, 32)
-		x = dataset.Float(n, 32)
+		x = request.Float(n, 32)
 	case "FP64", "BOOL":
 		var n float64
 		n, err = strconv.ParseFloat(text, 64)
-		x = dataset.Float(n, 64)
+		x = request.Float(n, 64)
 	case "BYTES":
-		return dataset.Text([]byte(text)), nil
+		return request.Text([]byte(text)), nil
 	default:
 		return x, fmt.Errorf("datatype %q is not one of the protocol", show.Clip(e.datatype, 40))
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
 // OnStandingCluster returns the job with 0 for the numbers of processes that it does not give. The coordinator then
@@ -46,7 +46,7 @@ func OneShard(ctx context.Context, j *job.Job) {
 	if !j.ShardsOpen() || j.Spec.Cluster.PS > j.Spec.Cluster.Replicas || j.Spec.From != nil || bucket.IsURL(d.Root) || slices.ContainsFunc(d.Train, bucket.IsURL) {
 		return
 	}
-	files, _ := dataset.Arrivals(ctx, d) // the job reports what is wrong with them
+	files, _ := discovery.Arrivals(ctx, d) // the job reports what is wrong with them
 	var bytes int64
 	for _, f := range files {
 		bytes += f.Size

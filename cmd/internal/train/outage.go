@@ -10,7 +10,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
 // outagePause is between two attempts, and bounds the check of an endpoint.
@@ -53,7 +53,7 @@ func CheckCatalogs(ctx context.Context, d job.Data) error {
 			continue
 		}
 		asked[at.Bucket] = true
-		if err := dataset.PingCatalog(ctx, at); ctx.Err() == nil && bucket.Passing(err, false) {
+		if err := discovery.PingCatalog(ctx, at); ctx.Err() == nil && bucket.Passing(err, false) {
 			return fmt.Errorf("%w, or run the command again when the catalog is up", err)
 		}
 	}

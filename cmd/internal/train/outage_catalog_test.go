@@ -8,7 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
 func TestAJobWaitsForItsCatalogUnlessNothingListensAtTheStart(t *testing.T) {
@@ -24,7 +24,7 @@ func TestAJobWaitsForItsCatalogUnlessNothingListensAtTheStart(t *testing.T) {
 	if err := CheckCatalogs(t.Context(), d); err == nil || !strings.Contains(err.Error(), "check FATHOM_CATALOG_OWN_URI") {
 		t.Errorf("the check of an address at which nothing listens gives %v", err)
 	}
-	if _, err := dataset.StateOfFiles(t.Context(), d); !bucket.Passing(err, false) {
+	if _, err := discovery.StateOfFiles(t.Context(), d); !bucket.Passing(err, false) {
 		t.Errorf("a worker or a gate would not wait after %v", err)
 	}
 }

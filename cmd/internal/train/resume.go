@@ -13,7 +13,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
@@ -70,7 +70,7 @@ func resumeLogs(ctx context.Context, dir string, text []byte, sets []string) (*R
 	r := &Resumed{Job: j}
 	if j.Spec.Data.Format != job.FormatSynthetic {
 		// Without them the workers would end the job for good.
-		if err := dataset.Present(ctx, j.Spec.Data); err != nil {
+		if err := discovery.Present(ctx, j.Spec.Data); err != nil {
 			return nil, fmt.Errorf("%w\nnothing is lost: the run continues when the data are there", err)
 		}
 		r.DataRoot = j.Spec.Data.Root

@@ -26,6 +26,7 @@ import (
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
 )
@@ -71,7 +72,7 @@ func (t *Tuner) Begin(ctx context.Context) (err error) {
 		return err
 	}
 	if d := t.base.Spec.Data; d.Format != job.FormatSynthetic {
-		if t.unreadable = dataset.Present(ctx, d); t.unreadable != nil && !t.Shared {
+		if t.unreadable = discovery.Present(ctx, d); t.unreadable != nil && !t.Shared {
 			return t.unreadable
 		}
 	}

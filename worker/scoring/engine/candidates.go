@@ -9,7 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/internal/recommend/blend"
 	"github.com/fathom-train/fathom/worker/internal/recommend/events"
 )
@@ -19,9 +19,9 @@ import (
 
 // findingColumns name the retrieval model's score, and then the blend.Named inputs.
 var findingColumns = func() []string {
-	all := []string{dataset.RetrievalPrefix + "score"}
+	all := []string{request.RetrievalPrefix + "score"}
 	for _, in := range blend.Named {
-		all = append(all, dataset.RetrievalPrefix+in.Name)
+		all = append(all, request.RetrievalPrefix+in.Name)
 	}
 	return all
 }()
@@ -183,9 +183,9 @@ func (u *User) findings(hits []Hit) [][]float32 {
 
 func (r *Request) addFindings(column int, findings [][]float32, k int) error {
 	for _, found := range findings {
-		var x dataset.Value
+		var x request.Value
 		if k < len(found) {
-			x = dataset.Float(float64(found[k]), 32)
+			x = request.Float(float64(found[k]), 32)
 		}
 		if err := r.Add(column, x); err != nil {
 			return err
@@ -197,7 +197,7 @@ func (r *Request) addFindings(column int, findings [][]float32, k int) error {
 // Give adds a cell to a column of a ranker's request. Unless the ranker was trained on decimal commas, a number has a point, as in the log.
 func (c *Catalog) Give(r *Request, to, item, column int) error {
 	if text := c.WithPoint(item, column); r.model.Data.Decimal != "," && text != c.Cell(item, column) {
-		return r.Add(to, dataset.Text([]byte(text)))
+		return r.Add(to, request.Text([]byte(text)))
 	}
 	return c.Add(r.Values, to, item, column)
 }

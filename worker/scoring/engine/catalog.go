@@ -9,6 +9,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/internal/huge"
 	"github.com/fathom-train/fathom/worker/internal/recommend/blend"
 	"github.com/fathom-train/fathom/worker/internal/recommend/nearest"
@@ -90,13 +91,13 @@ func (m *Model) vectorsOf(ctx context.Context, items *dataset.Catalog) ([]float3
 			}
 		}
 	}
-	return vectors, items.EachBatch(slices.Collect(changed.All()), func(some []int, records *dataset.Records) error {
+	return vectors, items.EachBatch(slices.Collect(changed.All()), func(some []int, records *request.Records) error {
 		return m.itemTower(ctx, records, func(i int, vector []float32) { copy(vectors[some[i]*width:], vector) })
 	})
 }
 
 // itemTower calls use with the item's vector of each record. It waits for a scorer even if many requests do.
-func (m *Model) itemTower(ctx context.Context, records *dataset.Records, use func(i int, vector []float32)) error {
+func (m *Model) itemTower(ctx context.Context, records *request.Records, use func(i int, vector []float32)) error {
 	s := <-m.scorers
 	defer func() { m.scorers <- s }()
 	both, err := m.guard(func() ([]float32, error) { return s.Towers(ctx, records) })
@@ -112,8 +113,8 @@ func (r *Request) vectorOf(ctx context.Context, id string) (vector []float32, er
 	if place, listed := r.catalog.Place(id); listed {
 		return r.catalog.index.Vector(place), nil
 	}
-	values, field, records := m.values.Another(), m.Data.ItemID(), new(dataset.Records)
-	if err := values.Add(values.Column([]byte(m.Data.Fields[field].Column)), dataset.Text([]byte(id))); err != nil {
+	values, field, records := m.values.Another(), m.Data.ItemID(), new(request.Records)
+	if err := values.Add(values.Column([]byte(m.Data.Fields[field].Column)), request.Text([]byte(id))); err != nil {
 		return nil, fault.Input(err)
 	}
 	values.Take(records, 1)

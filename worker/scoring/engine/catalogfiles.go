@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 	"github.com/fathom-train/fathom/worker/internal/recommend/nearest"
 )
 
@@ -81,11 +82,11 @@ func (m *Model) replaceCatalog(ctx context.Context, items *dataset.Catalog) erro
 
 // ReadItems reads a catalog for a model without towers. Its first column has the ids. It can describe items, but not find any.
 func (m *Model) ReadItems(ctx context.Context, files []string, text CatalogText) (*Catalog, error) {
-	d, err := dataset.Recognise(ctx, job.Data{Rules: m.Data.Rules, Missing: m.Data.Missing, Train: files, Delimiter: text.Delimiter, Encoding: text.Encoding})
+	d, err := preview.Recognise(ctx, job.Data{Rules: m.Data.Rules, Missing: m.Data.Missing, Train: files, Delimiter: text.Delimiter, Encoding: text.Encoding})
 	if err != nil {
 		return nil, fmt.Errorf("the catalog: %w", err)
 	}
-	first, err := dataset.LookAt(ctx, d, "train", 1)
+	first, err := preview.LookAt(ctx, d, "train", 1)
 	if err != nil {
 		return nil, fmt.Errorf("the catalog: %w", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 	"github.com/fathom-train/fathom/worker/untrained"
 )
@@ -37,18 +38,18 @@ spec:
 
 // numbers are records with every number below n in every field.
 func numbers(tb testing.TB, j *job.Job, n int) iter.Seq[*dataset.Batch] {
-	v, err := dataset.NewValues(j.Spec.Data)
+	v, err := request.NewValues(j.Spec.Data)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	return func(yield func(*dataset.Batch) bool) {
-		var r dataset.Records
+		var r request.Records
 		for from := 0; from < n; from += 4096 {
 			v.Reset()
 			most := min(n, from+4096)
 			for c := range v.Columns() {
 				for i := from; i < most; i++ {
-					if err := v.Add(c, dataset.Int(int64(i))); err != nil {
+					if err := v.Add(c, request.Int(int64(i))); err != nil {
 						tb.Fatal(err)
 					}
 				}
@@ -107,7 +108,7 @@ func benchmarkScore(b *testing.B, candidates, context int, precision string) {
 				n = 1
 			}
 			for range n {
-				if err := r.Add(column, dataset.Int(rng.Int64N(values))); err != nil {
+				if err := r.Add(column, request.Int(rng.Int64N(values))); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/internal/recommend/blend"
 	"github.com/fathom-train/fathom/worker/internal/recommend/events"
 )
@@ -330,7 +331,7 @@ func (u *User) Describe(m *Model, ranker *Request) error {
 	}
 	ranker.ranked = u
 	if id := slices.Index(ranker.Columns(), m.Data.Events.User); id >= 0 {
-		if err := ranker.Add(id, dataset.Text([]byte(u.ID))); err != nil {
+		if err := ranker.Add(id, request.Text([]byte(u.ID))); err != nil {
 			return err
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/network"
 )
 
@@ -33,7 +33,7 @@ func (r *Request) Explainer(background *Request) (*Explainer, error) {
 type Explainer struct {
 	*network.Explainer
 	request *Request
-	records *dataset.Raw
+	records *request.Raw
 	// values is the most that a mixed record has, with its predictions.
 	values int
 	scores []float32
@@ -56,7 +56,7 @@ func (x *Explainer) Of(ctx context.Context, record int) ([]network.Explanation, 
 }
 
 // score holds a scorer only for one batch, so that other requests get their turn.
-func (x *Explainer) score(ctx context.Context, records *dataset.Records) ([]float32, error) {
+func (x *Explainer) score(ctx context.Context, records *request.Records) ([]float32, error) {
 	m := x.request.model
 	if err := ctx.Err(); err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // The towers of an event log read a user's history and an item's columns, and the model has both. So on every route a record
@@ -20,7 +20,7 @@ func (m *Model) acceptIDs() {
 	e := m.Data.Events
 	m.values = m.values.WithExtra([]string{e.User, e.Item})
 	unread := func(name string) []string { // a column of the catalog may have the same name
-		if m.values.Kind(m.values.Column([]byte(name))) != dataset.ExtraColumn {
+		if m.values.Kind(m.values.Column([]byte(name))) != request.ExtraColumn {
 			return nil
 		}
 		return []string{name}
@@ -73,7 +73,7 @@ func (r *Request) Read(live func(user string) []Event, add func() error) error {
 	if err := add(); err != nil || r.N == 0 {
 		return err
 	}
-	if r.Sent().Bytes() > dataset.SentBytesMax {
+	if r.Sent().Bytes() > request.SentBytesMax {
 		return errors.New("the request has too many values: send fewer records, or the users' ids instead of their histories")
 	}
 	users := r.idsOf(job.HistoryItems)
@@ -121,7 +121,7 @@ func (r *Request) fillItems() error {
 				return false, nil
 			}
 			if from == 0 { // the id itself, under the log's name for it
-				return true, r.Add(to, dataset.Text([]byte(ids[record])))
+				return true, r.Add(to, request.Text([]byte(ids[record])))
 			}
 			item, listed := r.catalog.Place(ids[record])
 			if !listed {

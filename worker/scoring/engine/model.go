@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trained"
 )
@@ -42,7 +43,7 @@ type Model struct {
 	tables   []*tables          // by member
 	cache    *cache
 	fields   []field
-	values   *dataset.Values // the pattern of those of requests
+	values   *request.Values // the pattern of those of requests
 	census   census
 	requests sync.Pool
 	scorers  chan *network.Scorer
@@ -122,7 +123,7 @@ func (m *Model) prepareRequests(j *job.Job) (err error) {
 	m.census.fields, m.census.sums = make([]FieldCounts, len(m.fields)), make([]float64, m.Head.Width)
 	m.census.checks = dataset.NumberChecks(j.Spec.Data, m.artifact.Manifest.MissingShares())
 	m.census.recent = make([][recentRecords]float32, len(m.census.checks))
-	values, err := dataset.NewValues(j.Spec.Data)
+	values, err := request.NewValues(j.Spec.Data)
 	if err != nil {
 		return err
 	}

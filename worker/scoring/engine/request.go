@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/network"
 )
 
@@ -17,7 +17,7 @@ const valuesMax = 1 << 23
 // Request has the values of N records. A column with one value applies to all records, and a column
 // with none is missing. A Request is not safe for concurrent use.
 type Request struct {
-	*dataset.Values
+	*request.Values
 	N int
 	// Strict refuses values that the model has not met in training.
 	Strict bool
@@ -30,7 +30,7 @@ type Request struct {
 
 	model   *Model
 	catalog *Catalog
-	records dataset.Records
+	records request.Records
 	scores  []float32
 	tally   tally
 	users   []*User // by record, if the model is of an event log

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -16,9 +16,9 @@ func TestListsOfTheContextAreBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer current.Set(nil)
-	list := make([]dataset.Value, 64)
+	list := make([]request.Value, 64)
 	for i := range list {
-		list[i] = dataset.Int(int64(i))
+		list[i] = request.Int(int64(i))
 	}
 	for candidates, want := range map[int]string{100: "", 16384: "send fewer candidates"} {
 		r := current.Request()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/untrained"
 )
 
@@ -19,15 +20,15 @@ data: {format: csv, train: [train.csv], fields: [{name: id}]}, model: {name: fm,
 		if err != nil {
 			t.Fatal(err)
 		}
-		v, err := dataset.NewValues(j.Spec.Data)
+		v, err := request.NewValues(j.Spec.Data)
 		if err != nil {
 			t.Fatal(err)
 		}
 		const rows = 150_000
 		var records iter.Seq[*dataset.Batch] = func(yield func(*dataset.Batch) bool) {
-			var r dataset.Records
+			var r request.Records
 			for i := range int64(rows) {
-				if err := v.Add(0, dataset.Int(i)); err != nil {
+				if err := v.Add(0, request.Int(i)); err != nil {
 					t.Fatal(err)
 				}
 			}

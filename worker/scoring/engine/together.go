@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/network"
 )
 
@@ -112,7 +112,7 @@ func (r *Request) scoreTogether(ctx context.Context) error {
 // batch has the reusable buffers of one batch.
 type batch struct {
 	requests []*Request
-	records  dataset.Records
+	records  request.Records
 }
 
 var batches = sync.Pool{New: func() any { return new(batch) }}
@@ -131,7 +131,7 @@ func (r *Request) scoreWaiting(s *network.Scorer) bool {
 
 // scoreAll scores a batch and notifies each request. If the batch fails, for example because one score is NaN, the
 // requests are scored one by one, so that only the bad one fails.
-func scoreAll(s *network.Scorer, requests []*Request, all *dataset.Records) {
+func scoreAll(s *network.Scorer, requests []*Request, all *request.Records) {
 	if len(requests) == 0 {
 		return // other scorers have emptied the queue
 	}

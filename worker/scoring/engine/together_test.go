@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -31,7 +31,7 @@ func TestSmallRequestsAreScoredTogether(t *testing.T) {
 		for column := range 5 {
 			for n := range r.N {
 				// Some values were never met, and some requests have several in a record.
-				all := []dataset.Value{dataset.Int(int64((i*7 + column*n) % (values + 5))), dataset.Int(int64(i))}
+				all := []request.Value{request.Int(int64((i*7 + column*n) % (values + 5))), request.Int(int64(i))}
 				if err := r.AddList(column, all[:1+i%2], nil); err != nil {
 					return nil, err
 				}

@@ -8,6 +8,7 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/network"
 )
 
@@ -45,7 +46,7 @@ func ScoreOf(ctx context.Context, j *job.Job, rows network.Weights, dense [][]fl
 // Towers returns what runs the network of a retrieval task on batches.
 func Towers(ctx context.Context, j *job.Job, rows network.Weights, dense [][]float32) (func(*dataset.Batch) ([]float32, error), error) {
 	scorer, err := network.NewScorer(j, rows, dense, model.Weights{})
-	return func(b *dataset.Batch) ([]float32, error) { return scorer.Towers(ctx, &dataset.Records{Batch: *b}) }, err
+	return func(b *dataset.Batch) ([]float32, error) { return scorer.Towers(ctx, &request.Records{Batch: *b}) }, err
 }
 
 // Predictions returns those that ScoreOf measures, record after record.

@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/preview"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
@@ -188,7 +189,7 @@ func proposeFields(ctx context.Context, a *app.App, d job.Data, o app.Output) er
 	if d.Quotes == d.DefaultQuotes() {
 		d.Quotes = ""
 	}
-	d, err := dataset.Recognise(ctx, d)
+	d, err := preview.Recognise(ctx, d)
 	if err != nil {
 		return err
 	}

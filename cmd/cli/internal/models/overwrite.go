@@ -12,7 +12,7 @@ import (
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
 // checkOut refuses an --out that would replace one of the command's inputs, or a file of a model. d are the data that the
@@ -23,7 +23,7 @@ func checkOut(ctx context.Context, a *app.App, out string, d job.Data, more ...s
 		return nil // nothing is replaced
 	}
 	d.Test = slices.Concat(d.Test, more)
-	if readsFrom(a, info) || dataset.HasFile(ctx, d, out) {
+	if readsFrom(a, info) || discovery.HasFile(ctx, d, out) {
 		return fault.Input(fmt.Errorf("--out %s is one of the inputs, which the output would replace: name another file", bucket.Redact(out)))
 	}
 	if !bucket.IsURL(out) && inModel(ctx, out) {

@@ -21,6 +21,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -61,7 +62,7 @@ type setting struct {
 	models  Models
 	data    job.Data
 	ids     dataset.IDs
-	format  *dataset.EventWriter
+	format  *eventlog.EventWriter
 	// id tells this server's files and entries from those of others.
 	id string
 }
@@ -99,7 +100,7 @@ func New(ctx context.Context, c Config, name string, models Models, to prometheu
 		_, in.clock = all[0].LogEnd()
 		in.memory = newMemory(s)
 		in.reader = &reader{setting: s, memory: in.memory}
-		if s.format, err = dataset.NewEventWriter(s.data); err != nil {
+		if s.format, err = eventlog.NewEventWriter(s.data); err != nil {
 			return err
 		}
 		if in.writer, err = newWriter(ctx, s); err != nil {
@@ -137,7 +138,7 @@ func (in *Intake) Time(text string, now time.Time) (int64, error) {
 	} else if text == "" {
 		return now.UnixMicro(), nil
 	}
-	at, err := dataset.EventTime(text, &in.data)
+	at, err := eventlog.EventTime(text, &in.data)
 	if err == nil && (ahead(at, now) || time.UnixMicro(at).Year() < 1900) {
 		return 0, fmt.Errorf("its time %.40q is more than a day ahead of the server's clock, or before 1900: correct it, or leave it out", text)
 	}
@@ -147,18 +148,18 @@ func (in *Intake) Time(text string, now time.Time) (int64, error) {
 func ahead(at int64, now time.Time) bool { return at > now.Add(aheadMax).UnixMicro() }
 
 // Check returns an error unless the event can be added.
-func (in *Intake) Check(e dataset.SentEvent) error { return in.format.Check(e) }
+func (in *Intake) Check(e eventlog.SentEvent) error { return in.format.Check(e) }
 
 // Add takes checked events, all or none, and returns how many it has dropped because their users are removed. With durable, it
 // waits until they are in the folder.
-func (in *Intake) Add(ctx context.Context, all []dataset.SentEvent, durable bool) (removed int, err error) {
+func (in *Intake) Add(ctx context.Context, all []eventlog.SentEvent, durable bool) (removed int, err error) {
 	if !in.limiter.AllowN(time.Now(), len(all)) {
 		in.metrics.count("refused", len(all))
 		return 0, ErrRate
 	}
 	var written *batch
 	err = in.models(func(models []*engine.Model) error {
-		kept := slices.DeleteFunc(slices.Clone(all), func(e dataset.SentEvent) bool {
+		kept := slices.DeleteFunc(slices.Clone(all), func(e eventlog.SentEvent) bool {
 			return slices.ContainsFunc(models, func(m *engine.Model) bool { return m.Removes(in.ids.Key(e.User)) })
 		})
 		removed = len(all) - len(kept)

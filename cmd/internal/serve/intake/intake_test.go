@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -67,14 +67,14 @@ func start(t *testing.T, folder string, changes ...func(*Config)) server {
 }
 
 // visits returns a user's events, a microsecond apart from now on.
-func visits(user string, items ...string) (all []dataset.SentEvent) {
+func visits(user string, items ...string) (all []eventlog.SentEvent) {
 	for i, item := range items {
-		all = append(all, dataset.SentEvent{User: user, Item: item, Time: time.Now().UnixMicro() + int64(i)})
+		all = append(all, eventlog.SentEvent{User: user, Item: item, Time: time.Now().UnixMicro() + int64(i)})
 	}
 	return all
 }
 
-func (s server) send(t *testing.T, events []dataset.SentEvent, durable bool, want error) {
+func (s server) send(t *testing.T, events []eventlog.SentEvent, durable bool, want error) {
 	t.Helper()
 	if _, err := s.Add(t.Context(), events, durable); !errors.Is(err, want) {
 		t.Errorf("adding %d events gives %v, want %v", len(events), err, want)
@@ -100,7 +100,7 @@ func TestServersAgreeWhateverTheOrderAndTheDuplicates(t *testing.T) {
 		var clients sync.WaitGroup
 		for i, e := range slices.Backward(visits("guest", items...)) {
 			for _, s := range []server{servers[i%3], servers[i%2]} {
-				clients.Go(func() { s.send(t, []dataset.SentEvent{e}, i%2 == 0, nil) })
+				clients.Go(func() { s.send(t, []eventlog.SentEvent{e}, i%2 == 0, nil) })
 				clients.Go(func() { s.Of("guest") })
 				clients.Go(s.Prune)
 			}
@@ -187,7 +187,7 @@ func TestTheBacklogIsBoundedAndItsLossIsReported(t *testing.T) {
 		folder := t.TempDir()
 		s := start(t, folder, func(c *Config) { c.Rate = 2 * waitingMax })
 		block(t, folder)
-		s.writer.add(make([]dataset.SentEvent, waitingMax-1), false)
+		s.writer.add(make([]eventlog.SentEvent, waitingMax-1), false)
 		s.send(t, visits("last", "p1"), false, nil)
 		s.send(t, visits("refused", "p1"), false, ErrBacklog)
 		s.expect(t, "refused")

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -69,7 +69,7 @@ func (m *memory) count(coming *engine.Model, byUser map[uint64][]engine.Event, a
 }
 
 // add keeps the events that a served model or the coming one lacks.
-func (m *memory) add(coming *engine.Model, all []dataset.SentEvent) error {
+func (m *memory) add(coming *engine.Model, all []eventlog.SentEvent) error {
 	byUser := map[uint64][]engine.Event{}
 	for _, e := range all {
 		user := m.ids.Key(e.User)

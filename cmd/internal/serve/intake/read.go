@@ -10,6 +10,8 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -34,7 +36,7 @@ type reader struct {
 
 // reading is an attempt to read a file. Unless pause is 0, it has failed and is repeated at retry.
 type reading struct {
-	file  dataset.Arrived
+	file  discovery.Arrived
 	pause time.Duration
 	retry time.Time
 }
@@ -48,7 +50,7 @@ func (r *reader) dataOf(files string) job.Data {
 }
 
 // trainedOn returns a test of whether all of some models have a file, among those of a listing.
-func trainedOn(models []*engine.Model, files []dataset.Arrived) func(dataset.Arrived) bool {
+func trainedOn(models []*engine.Model, files []discovery.Arrived) func(discovery.Arrived) bool {
 	var served []job.ServedFile
 	for _, f := range files {
 		if file, ok := job.ParseServed(f.Name); ok {
@@ -69,7 +71,7 @@ func trainedOn(models []*engine.Model, files []dataset.Arrived) func(dataset.Arr
 		has := mark.Among(served)
 		tests = append(tests, func(f job.ServedFile) bool { return has(f) || mark.Silent(f) && old(f) })
 	}
-	return func(f dataset.Arrived) bool {
+	return func(f discovery.Arrived) bool {
 		file, ok := job.ParseServed(f.Name)
 		return ok && !slices.ContainsFunc(tests, func(has func(job.ServedFile) bool) bool { return !has(file) })
 	}
@@ -80,8 +82,8 @@ func (r *reader) readAll(ctx context.Context, models []*engine.Model, coming *en
 	read = map[string]reading{}
 	// A file may vanish because it is merged, and the next listing then has its events under another name.
 	for attempt, failed := 0, true; attempt < 3 && failed; attempt++ {
-		var files []dataset.Arrived
-		files, err = dataset.Arrivals(ctx, r.dataOf(r.Folder))
+		var files []discovery.Arrived
+		files, err = discovery.Arrivals(ctx, r.dataOf(r.Folder))
 		trained := trainedOn(models, files)
 		failed = false
 		for i := 0; i < len(files) && err == nil; i++ {
@@ -100,11 +102,11 @@ func (r *reader) readAll(ctx context.Context, models []*engine.Model, coming *en
 
 // readFile makes the attempt after a last one. It reports a bad or refused file to the log, and returns the other errors.
 func (r *reader) readFile(ctx context.Context, coming *engine.Model, last reading) (reading, error) {
-	var some []dataset.SentEvent
+	var some []eventlog.SentEvent
 	now := time.Now()
-	_, err := dataset.ReadEvents(ctx, r.dataOf(last.file.Name), job.Share{}, func(e dataset.Event) (err error) {
+	_, err := eventlog.ReadEvents(ctx, r.dataOf(last.file.Name), job.Share{}, func(e eventlog.Event) (err error) {
 		if e.User != 0 && e.Item != 0 && !ahead(e.Time, now) {
-			some = append(some, dataset.SentEvent{User: e.UserID, Item: e.ItemID, Action: e.Action, Time: e.Time})
+			some = append(some, eventlog.SentEvent{User: e.UserID, Item: e.ItemID, Action: e.Action, Time: e.Time})
 		}
 		if len(some) == waitingMax {
 			err = r.memory.add(coming, some)
@@ -130,10 +132,10 @@ func (r *reader) readFile(ctx context.Context, coming *engine.Model, last readin
 // follow reads the files that others write, until ctx ends.
 func (r *reader) follow(ctx context.Context) {
 	h := health{setting: r.setting, part: "read", consequence: "the folder of the events cannot be read, so those of other servers may be missing"}
-	var before map[string]dataset.Arrived
+	var before map[string]discovery.Arrived
 	for ctx.Err() == nil {
 		began := time.Now()
-		files, err := dataset.Arrivals(ctx, r.dataOf(r.Folder))
+		files, err := discovery.Arrivals(ctx, r.dataOf(r.Folder))
 		listing := time.Since(began)
 		if err == nil {
 			before, err = r.readNew(ctx, files, before)
@@ -146,8 +148,8 @@ func (r *reader) follow(ctx context.Context) {
 }
 
 // readNew reads the files that are new or changed. Those that may still grow must be as in the look before.
-func (r *reader) readNew(ctx context.Context, files []dataset.Arrived, before map[string]dataset.Arrived) (now map[string]dataset.Arrived, err error) {
-	now = make(map[string]dataset.Arrived, len(files))
+func (r *reader) readNew(ctx context.Context, files []discovery.Arrived, before map[string]discovery.Arrived) (now map[string]discovery.Arrived, err error) {
+	now = make(map[string]discovery.Arrived, len(files))
 	var due []reading
 	for _, f := range files {
 		now[f.Name] = f

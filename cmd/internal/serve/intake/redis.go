@@ -19,7 +19,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 )
 
 // PasswordEnv names the variable with the password of Redis, which other users could see in a command line.
@@ -52,7 +52,7 @@ type sharing struct {
 	// last is the id of the last entry that was read.
 	last    string
 	health  health
-	unsent  chan []dataset.SentEvent
+	unsent  chan []eventlog.SentEvent
 	backlog atomic.Int64
 	// refused is why the last attempt to send has failed, or nil.
 	refused atomic.Pointer[error]
@@ -69,7 +69,7 @@ func newSharing(ctx context.Context, in *setting, to *memory, name string) (*sha
 	if err != nil { // it may quote the password
 		return nil, fault.Input(errors.New("--events-redis: want a URL such as redis://HOST:6379/0, with TLS rediss://HOST:6379/0, or for Sentinel redis://HOST:26379?master_name=NAME"))
 	}
-	s := &sharing{setting: in, memory: to, client: client, stream: "fathom:events:" + name + ":" + identity, last: "0", unsent: make(chan []dataset.SentEvent, unsentMax)}
+	s := &sharing{setting: in, memory: to, client: client, stream: "fathom:events:" + name + ":" + identity, last: "0", unsent: make(chan []eventlog.SentEvent, unsentMax)}
 	s.untidy.Interval = time.Hour
 	s.health = health{setting: in, part: "redis", consequence: "Redis cannot be used, so the events of other servers come only through the folder"}
 	ctx, cancel := context.WithTimeout(ctx, 10*redisPause)
@@ -96,7 +96,7 @@ func identityOf(ctx context.Context, folder string) (identity string, err error)
 }
 
 // send never waits.
-func (s *sharing) send(events []dataset.SentEvent) {
+func (s *sharing) send(events []eventlog.SentEvent) {
 	if s == nil {
 		return
 	}
@@ -128,7 +128,7 @@ func (s *sharing) run(ctx context.Context) {
 
 // publish sends what waits, and tries until it works or ctx ends.
 func (s *sharing) publish(ctx context.Context) {
-	var events []dataset.SentEvent
+	var events []eventlog.SentEvent
 	for ctx.Err() == nil {
 		if len(events) == 0 {
 			select {
@@ -154,7 +154,7 @@ func (s *sharing) publish(ctx context.Context) {
 }
 
 // append adds events to the stream. Each entry also drops those that are too old.
-func (s *sharing) append(ctx context.Context, events []dataset.SentEvent) error {
+func (s *sharing) append(ctx context.Context, events []eventlog.SentEvent) error {
 	client := s.client.now()
 	kept := sharedFor + 2*s.Flush
 	oldest := strconv.FormatInt(time.Now().Add(-kept).UnixMilli(), 10)
@@ -201,15 +201,15 @@ func (s *sharing) receive(ctx context.Context, block time.Duration) (bool, error
 	} else if err != nil {
 		return false, err
 	}
-	var all []dataset.SentEvent
+	var all []eventlog.SentEvent
 	for _, entry := range streams[0].Messages {
 		s.last = entry.ID
 		if entry.Values["server"] == s.id {
 			continue
 		}
-		var events []dataset.SentEvent
+		var events []eventlog.SentEvent
 		text, _ := entry.Values["events"].(string) // anything else is no JSON
-		if json.Unmarshal([]byte(text), &events) != nil || slices.ContainsFunc(events, func(e dataset.SentEvent) bool { return s.format.Check(e) != nil }) {
+		if json.Unmarshal([]byte(text), &events) != nil || slices.ContainsFunc(events, func(e eventlog.SentEvent) bool { return s.format.Check(e) != nil }) {
 			s.log.Warn("an entry in Redis is skipped, because no server of this model has written it", "stream", s.stream, "entry", entry.ID)
 			continue
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 )
 
 const (
@@ -30,7 +30,7 @@ var ErrNotDurable = errors.New("the events count in this server's lists, but are
 
 // batch is the events of one attempt to write a file.
 type batch struct {
-	events []dataset.SentEvent
+	events []eventlog.SentEvent
 	done   chan struct{}
 	err    error
 }
@@ -78,7 +78,7 @@ func (w *writer) create(ctx context.Context, name string, write func(io.Writer) 
 }
 
 // add returns the batch of the events, or nil if too many wait.
-func (w *writer) add(events []dataset.SentEvent, urgent bool) *batch {
+func (w *writer) add(events []eventlog.SentEvent, urgent bool) *batch {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.waiting+len(events) > waitingMax {

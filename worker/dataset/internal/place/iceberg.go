@@ -128,7 +128,7 @@ func icebergFailure(err error, table bucket.Location) error {
 	return bucket.Outage(what, outage.Error())
 }
 
-// PingCatalog is dataset.PingCatalog.
+// PingCatalog is discovery.PingCatalog.
 func PingCatalog(ctx context.Context, table bucket.Location) error {
 	catalog, err := iceberg.CatalogAt(table, slog.New(slog.DiscardHandler))
 	if err == nil {

@@ -21,7 +21,7 @@ type listing struct {
 	found map[uint32]bool
 }
 
-// WithListing is dataset.WithListing.
+// WithListing is discovery.WithListing.
 func WithListing(ctx context.Context, only []uint32) (context.Context, func() []uint32) {
 	l := &listing{only: only, found: map[uint32]bool{}}
 	return context.WithValue(ctx, listingKey{}, l), func() []uint32 {

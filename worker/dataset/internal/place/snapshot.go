@@ -123,7 +123,7 @@ type pin struct {
 // difference has the names of the files that are not as in a snapshot. The versions of copies differ, so those say the least.
 type difference struct{ gone, resized, touched []string }
 
-// Pin is dataset.Snapshot.Pin.
+// Pin is discovery.Snapshot.Pin.
 func Pin(ctx context.Context, encoded []byte) context.Context {
 	snapshot := sync.OnceValues(func() (Snapshot, error) { return decodeSnapshot(encoded) })
 	return context.WithValue(ctx, pinKey{}, &pin{snapshot: snapshot, differences: map[string]difference{}})
@@ -203,7 +203,7 @@ func pinned(ctx context.Context, files []File, root, name string) ([]File, error
 	return kept, nil
 }
 
-// Difference is dataset.Difference.
+// Difference is discovery.Difference.
 func Difference(ctx context.Context) string {
 	p, ok := ctx.Value(pinKey{}).(*pin)
 	if !ok {

@@ -131,7 +131,7 @@ func (f *Files) table(ctx context.Context, r *request, at bucket.Location, load 
 
 type holdKey struct{}
 
-// Hold is dataset.HoldVersions.
+// Hold is discovery.HoldVersions.
 func Hold(ctx context.Context) context.Context {
 	return context.WithValue(ctx, holdKey{}, new(sync.Map))
 }

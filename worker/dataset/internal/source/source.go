@@ -187,6 +187,9 @@ func Find(ctx context.Context, in *place.Files, d job.Data, split string, patter
 	return all, nil
 }
 
+// VectorsSetting names the setting below spec.data with the pretrained vectors of field i. Find takes it in place of a split.
+func VectorsSetting(i int) string { return fmt.Sprintf("fields[%d].vectors.file", i) }
+
 // Resolve finds the files of a split and makes them readable.
 func Resolve(ctx context.Context, in *place.Files, d job.Data, split string, patterns []string) ([]File, error) {
 	all, err := FindReadable(ctx, in, d, split, patterns)

@@ -117,3 +117,22 @@ func (u *Unit) EachRecord(ctx context.Context, f func(r *cells.Records, n int, b
 	}
 	return err
 }
+
+// CheckMembers refuses a column that none of the files has, if they are JSON Lines. Other formats refuse it when they are opened.
+func CheckMembers(d job.Data, columns []string, files []File) (unknown error) {
+	for i := 0; i < len(files) && d.Format == job.FormatJSONL; i++ {
+		names, err := ColumnNames(files[i], d)
+		if err != nil {
+			return err
+		}
+		columns = slices.DeleteFunc(slices.Clone(columns), func(c string) bool {
+			_, err := schema.FindColumn(names, c)
+			return err == nil
+		})
+		if len(columns) == 0 {
+			return nil
+		}
+		unknown = files[i].Bad("%s", fault.Unknown("column", columns[0], names))
+	}
+	return unknown
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 	"github.com/fathom-train/fathom/worker/internal/recommend/events"
 	"github.com/fathom-train/fathom/worker/internal/recommend/nearest"
 	"github.com/fathom-train/fathom/worker/network"
@@ -144,7 +145,7 @@ const askedTogether = 1024
 
 // findCandidates gives some questions theirs. The histories are what the user's tower reads.
 func (a *asking) findCandidates(batch []*question, histories [][]events.Event) error {
-	values, err := dataset.NewValues(a.job.Spec.Data)
+	values, err := request.NewValues(a.job.Spec.Data)
 	if err != nil {
 		return err
 	}
@@ -153,7 +154,7 @@ func (a *asking) findCandidates(batch []*question, histories [][]events.Event) e
 			return err
 		}
 	}
-	var records dataset.Records
+	var records request.Records
 	values.Take(&records, len(batch))
 	vectors, err := a.towers(&records.Batch)
 	if err != nil {

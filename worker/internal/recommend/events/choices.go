@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 )
 
 // choice is what a user does with one item in one visit, such as a view and then its purchase. Records, counts and
@@ -42,7 +42,7 @@ func Heaviest(events []Event, weights []float32) (weight float32) {
 func (w *piece) choices(user uint64, history []Event) (read []Event, all []choice) {
 	latest := make(map[int32]int, len(history))
 	basket := 0
-	visit := dataset.VisitPause(w.Span.From, w.Span.To)
+	visit := eventlog.VisitPause(w.Span.From, w.Span.To)
 	read = make([]Event, 0, len(history))
 	all = make([]choice, 0, len(history))
 	for _, e := range history {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 )
 
 const jobText = `apiVersion: fathom.dev/v1alpha1
@@ -276,18 +277,18 @@ func TestAnUpdateLeavesOutWhatTheEarlierModelDid(t *testing.T) {
 }
 
 func TestWrittenEventsAreReadBack(t *testing.T) {
-	sent := []dataset.SentEvent{{User: "007 a", Item: "=1+2", Action: "view", Time: 1_700_000_000_000_001}, {User: `é,"b";`, Item: "[x", Time: 5}}
+	sent := []eventlog.SentEvent{{User: "007 a", Item: "=1+2", Action: "view", Time: 1_700_000_000_000_001}, {User: `é,"b";`, Item: "[x", Time: 5}}
 	for _, format := range []string{"csv", "tsv", "jsonl", "parquet"} {
 		dir := t.TempDir()
 		d := must(job.Parse(dir+"/job.yaml", []byte(jobText), []string{"spec.data.format=" + format, "spec.data.train=[log." + format + "]"})).Spec.Data
-		w := must(dataset.NewEventWriter(d))
-		want := slices.DeleteFunc(slices.Clone(sent), func(e dataset.SentEvent) bool { return w.Check(e) != nil })
+		w := must(eventlog.NewEventWriter(d))
+		want := slices.DeleteFunc(slices.Clone(sent), func(e eventlog.SentEvent) bool { return w.Check(e) != nil })
 		var file bytes.Buffer
 		must(0, w.Write(&file, want))
 		must(0, os.WriteFile(dir+"/log."+format, file.Bytes(), 0o600))
-		var got []dataset.SentEvent
-		_, err := dataset.ReadEvents(t.Context(), d, job.Share{}, func(e dataset.Event) error {
-			got = append(got, dataset.SentEvent{User: e.UserID, Item: e.ItemID, Action: e.Action, Time: e.Time})
+		var got []eventlog.SentEvent
+		_, err := eventlog.ReadEvents(t.Context(), d, job.Share{}, func(e eventlog.Event) error {
+			got = append(got, eventlog.SentEvent{User: e.UserID, Item: e.ItemID, Action: e.Action, Time: e.Time})
 			return nil
 		})
 		if err != nil || !slices.Equal(got, want) || len(want) < 2 && format != "tsv" {

@@ -18,7 +18,7 @@ import (
 	"sort"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
 // The files of a job.EventsFolder, besides the records.
@@ -192,7 +192,7 @@ func Last[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
 func TowerEvents(j *job.Job) int { return min(cmp.Or(j.Spec.Model.HistoryLength, 50), HistoryMax) }
 
 // AddTo adds the newest n events as one record, to those columns of a history that v reads.
-func (h History) AddTo(v *dataset.Values, n int) error {
+func (h History) AddTo(v *request.Values, n int) error {
 	h = h.Newest(n)
 	return cmp.Or(h.AddColumnTo(v, job.HistoryItems), h.AddColumnTo(v, job.HistoryActions))
 }
@@ -203,7 +203,7 @@ func (h History) Newest(n int) History {
 }
 
 // AddColumnTo adds the items or the actions as one record, if v reads that column.
-func (h History) AddColumnTo(v *dataset.Values, name string) error {
+func (h History) AddColumnTo(v *request.Values, name string) error {
 	column := slices.Index(v.Columns(), name)
 	if column < 0 {
 		return nil
@@ -212,9 +212,9 @@ func (h History) AddColumnTo(v *dataset.Values, name string) error {
 	if name == job.HistoryActions {
 		texts = h.Actions
 	}
-	values := make([]dataset.Value, len(texts))
+	values := make([]request.Value, len(texts))
 	for i, text := range texts {
-		values[i] = dataset.Text([]byte(text))
+		values[i] = request.Text([]byte(text))
 	}
 	return v.AddList(column, values, nil)
 }

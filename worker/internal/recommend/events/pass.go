@@ -12,6 +12,8 @@ import (
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/discovery"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 )
 
 // Pass is one worker's part in building a folder. It has the rounds of a dataset.Pass, and any worker may redo any piece.
@@ -84,10 +86,10 @@ func (p *Pass) Merge(ctx context.Context, state []byte, encoded [][]byte, _ int)
 	var at plan
 	if len(state) == 0 {
 		d := p.Job.Spec.Data
-		if err := dataset.Present(ctx, d); err != nil {
+		if err := discovery.Present(ctx, d); err != nil {
 			return next, err
 		}
-		files, err := dataset.CountTestFiles(ctx, d.Only("the event log", d.Train...))
+		files, err := discovery.CountTestFiles(ctx, d.Only("the event log", d.Train...))
 		at.Shares = min(files, sharesMax)
 		return at.round(), err
 	}
@@ -121,7 +123,7 @@ func (p *Pass) Merge(ctx context.Context, state []byte, encoded [][]byte, _ int)
 // takeSorted corrects the plan by the exact numbers.
 func (at *plan) takeSorted(s sorted, d job.Data) error {
 	// Clients may well send an event twice, so the files of servers need no new one.
-	e, served := d.Events, !slices.ContainsFunc(d.Train, func(file string) bool { return !dataset.IsServed(file) })
+	e, served := d.Events, !slices.ContainsFunc(d.Train, func(file string) bool { return !eventlog.IsServed(file) })
 	switch {
 	case e.Continues && s.Overlap.New == 0 && !at.Removes && !served:
 		const refusal = "the earlier model already has all %s events of the log, and no user is left to remove: continue with files that have newer events, or train from scratch"

@@ -16,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 )
 
 // rangeEvents is about how many events a range of users has. Tests lower it.
@@ -44,7 +45,7 @@ func (w *piece) scatter(ctx context.Context) error {
 		size = 0
 		return err
 	}
-	t, err := w.each(ctx, map[uint64]bool{}, func(e dataset.Event, earlier bool) error {
+	t, err := w.each(ctx, map[uint64]bool{}, func(e eventlog.Event, earlier bool) error {
 		if !w.Span.Timed() {
 			e.Time = drawnTime(e.User, e.Item)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/proto/text/unicode15"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 )
 
 const (
@@ -43,7 +44,7 @@ type survey struct {
 	Sample, Own []moment
 	// Lines has the file and the line of one event of each user who may be heavy.
 	Lines map[uint64]string
-	Times dataset.TimeCheck
+	Times eventlog.TimeCheck
 }
 
 type moment struct {
@@ -57,14 +58,14 @@ func hashOf(user, item uint64, at int64) uint64 {
 }
 
 // each calls f with the events of the piece's share. It notes in found the users whose events it drops.
-func (w *piece) each(ctx context.Context, found map[uint64]bool, f func(e dataset.Event, earlier bool) error) (t tally, err error) {
+func (w *piece) each(ctx context.Context, found map[uint64]bool, f func(e eventlog.Event, earlier bool) error) (t tally, err error) {
 	d, earlier := w.Job.Spec.Data, w.Number == w.Shares
 	ids := dataset.IDsOf(d)
 	var about About
 	if _, about.Removed, err = w.removed(ctx); err != nil {
 		return t, err
 	}
-	take := func(e dataset.Event) error {
+	take := func(e eventlog.Event) error {
 		switch {
 		case e.User == 0 || e.Item == 0:
 			t.Anonymous++
@@ -78,7 +79,7 @@ func (w *piece) each(ctx context.Context, found map[uint64]bool, f func(e datase
 		return nil
 	}
 	if !earlier {
-		t.Bad, err = dataset.ReadEvents(ctx, d, job.Share{Number: w.Number, Of: w.Shares}, take)
+		t.Bad, err = eventlog.ReadEvents(ctx, d, job.Share{Number: w.Number, Of: w.Shares}, take)
 	}
 	if !earlier || w.Earlier == nil {
 		return t, err
@@ -91,7 +92,7 @@ func (w *piece) each(ctx context.Context, found map[uint64]bool, f func(e datase
 	err = w.Earlier.read(ctx, UsersFile, func(r io.Reader) error {
 		return was.eachUser(r, func(user uint64, history []Event) error {
 			for _, e := range history {
-				if err := take(dataset.Event{User: user, Item: keys[e.Item], ItemID: was.ID(e.Item), Action: was.Actions[e.Action], Time: e.Time}); err != nil {
+				if err := take(eventlog.Event{User: user, Item: keys[e.Item], ItemID: was.ID(e.Item), Action: was.Actions[e.Action], Time: e.Time}); err != nil {
 					return err
 				}
 			}
@@ -100,7 +101,7 @@ func (w *piece) each(ctx context.Context, found map[uint64]bool, f func(e datase
 	})
 	if err == nil && len(d.Events.Unlearned) > 0 { // they count as if the earlier model had stored them
 		d.Train = d.Events.Unlearned
-		t.Bad, err = dataset.ReadEvents(ctx, d, job.Share{}, take)
+		t.Bad, err = eventlog.ReadEvents(ctx, d, job.Share{}, take)
 	}
 	t.Earlier = t.Events
 	return t, err
@@ -120,7 +121,7 @@ func newSurvey() survey {
 
 func (w *piece) survey(ctx context.Context) (s survey, err error) {
 	s, bound, settings := newSurvey(), uint64(math.MaxUint64), w.Job.Spec.Data.Events
-	s.Tally, err = w.each(ctx, s.Removed, func(e dataset.Event, earlier bool) error {
+	s.Tally, err = w.each(ctx, s.Removed, func(e eventlog.Event, earlier bool) error {
 		s.addItem(e.Item, e.ItemID)
 		s.Times.Add(e)
 		if s.Actions[e.Action] = earlier; len(s.Actions) > actionsMax {

@@ -1,0 +1,48 @@
+package discovery
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"slices"
+
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+)
+
+// HasFile reports whether a file or an object is in one of the splits of the data, under any of its names.
+func HasFile(ctx context.Context, d job.Data, location string) bool {
+	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	defer in.Close() // read only
+	for _, pattern := range slices.Concat(d.Train, d.Valid, d.Test) {
+		// Files that cannot be listed cannot be read either, and their reader reports why.
+		files, _ := source.Find(ctx, in, d, "", []string{pattern})
+		for _, f := range files {
+			if sameFile(f.Name, location) {
+				return true
+			}
+			for _, side := range f.Sides {
+				if sameFile(side.Name, location) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// sameFile reports whether two paths or URLs lead to one file.
+func sameFile(a, b string) bool {
+	first, errFirst := bucket.Parse(a)
+	second, errSecond := bucket.Parse(b)
+	if errFirst != nil || errSecond != nil {
+		return false
+	}
+	if first.Scheme != "file" || second.Scheme != "file" {
+		return first.Name() == second.Name()
+	}
+	infoFirst, errFirst := os.Stat(first.Path)
+	infoSecond, errSecond := os.Stat(second.Path)
+	return errFirst == nil && errSecond == nil && os.SameFile(infoFirst, infoSecond)
+}
