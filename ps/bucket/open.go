@@ -34,6 +34,7 @@ type source = interface{ As(any) bool }
 
 // details are what the portable types leave out.
 type details struct {
+	// version tells an object's state from earlier and later ones. It is the ETag, or the generation in Google's store.
 	version string
 	// key is the name as the store has it, where the portable one may differ.
 	key string
@@ -42,23 +43,10 @@ type details struct {
 	encoding string
 }
 
-// Version tells the state of an object apart from those before and after it: its ETag,
-// or its generation in Google's store. It is the same from a listing, from the object's
-// attributes and from a reader (blob.ListObject, blob.Attributes, blob.Reader), and
-// empty when the store tells none.
-func Version(from interface{ As(any) bool }) string {
-	for _, c := range clouds {
-		if d, ok := c.details(from); ok {
-			return d.version
-		}
-	}
-	return ""
-}
-
-// Open opens the bucket of a location, not only what is below its path, with a client of its own. Credentials
+// open opens the bucket of a location, not only what is below its path, with a client of its own. Credentials
 // are found as every program of that cloud finds them: in the environment, in its
-// files, or by the machine's role. A location on this machine has no bucket. Prefer Connect.
-func Open(ctx context.Context, l Location) (*blob.Bucket, error) {
+// files, or by the machine's role. A location on this machine has no bucket.
+func open(ctx context.Context, l Location) (*blob.Bucket, error) {
 	if l.Bucket == "" {
 		return nil, fmt.Errorf("%s: is not in an object store", l)
 	}
@@ -94,7 +82,7 @@ var clients sync.Map
 func Connect(ctx context.Context, l Location, log *slog.Logger) (*Store, error) {
 	known, ok := clients.Load(l.Store())
 	if !ok {
-		b, err := Open(ctx, l)
+		b, err := open(ctx, l)
 		if err != nil {
 			return nil, err
 		}

@@ -100,14 +100,10 @@ type Set struct {
 // A fault in the data or in its description is an *InputError (inside the
 // error), a bad record beyond MaxBadRecords one with its line.
 func Open(ctx context.Context, d job.Data, log *slog.Logger) (*Set, error) {
-	return choosingIdentity(d, func(d job.Data) (*Set, error) { return openIdentified(ctx, d, log, nil) })
+	return choosingIdentity(d, func(d job.Data) (*Set, error) { return openConfigured(ctx, d, log, func(*Set) {}) })
 }
 
-// openIdentified is Open with one way to identify the records.
-func openIdentified(ctx context.Context, d job.Data, log *slog.Logger, counted *censuses) (*Set, error) {
-	return openConfigured(ctx, d, log, func(s *Set) { s.counted = counted })
-}
-
+// openConfigured is Open with one way to identify the records. It calls configure before any record is read.
 func openConfigured(ctx context.Context, d job.Data, log *slog.Logger, configure func(*Set)) (*Set, error) {
 	s, sources, err := prepare(ctx, d, false, true, trainingTolerance(ctx), log)
 	if err != nil {
@@ -383,9 +379,6 @@ func (s *Set) Split(name string) (*Split, bool) {
 	p, ok := s.splits[name]
 	return p, ok
 }
-
-// BadRecords returns how many bad records are left out.
-func (s *Set) BadRecords() int64 { return s.badRecords }
 
 // computeDigest hashes the schema and every unit's sum.
 func (s *Set) computeDigest() string {

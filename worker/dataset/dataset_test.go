@@ -325,8 +325,8 @@ func TestBadRecordsAreLeftOut(t *testing.T) {
 	}
 	defer s.Close()
 	p, _ := s.Split("train")
-	if p.Rows() != int64(3*source.BlockRows-bad+1) || s.BadRecords() != int64(bad) {
-		t.Errorf("%d rows and %d bad records, want %d and %d", p.Rows(), s.BadRecords(), 3*source.BlockRows-bad+1, bad)
+	if p.Rows() != int64(3*source.BlockRows-bad+1) || s.badRecords != int64(bad) {
+		t.Errorf("%d rows and %d bad records, want %d and %d", p.Rows(), s.badRecords, 3*source.BlockRows-bad+1, bad)
 	}
 	var b Batch
 	if err := p.Read(t.Context(), &b, 16, 18); err != nil {

@@ -9,7 +9,7 @@ import (
 // TrainOnHeldOut makes the records of a job's final stage the training split, for good. Nothing may be read meanwhile.
 func (s *Set) TrainOnHeldOut(ctx context.Context, j *job.Job) error {
 	if j.Spec.Data.Events != nil { // see job.Data.Records
-		return s.TrainOnTest(ctx, j.Spec.Data)
+		return s.trainOn(ctx, j.Spec.Data, "test")
 	}
 	return s.trainOn(ctx, j.Spec.Data, j.FinalSplits()...)
 }
@@ -23,9 +23,6 @@ func (s *Set) ReadFinalStageAhead(ctx context.Context, j *job.Job) error {
 	_, err := s.cache.getAll(ctx, s.final.units)
 	return err
 }
-
-// TrainOnTest is TrainOnHeldOut for the test split.
-func (s *Set) TrainOnTest(ctx context.Context, d job.Data) error { return s.trainOn(ctx, d, "test") }
 
 func (s *Set) trainOn(ctx context.Context, d job.Data, splits ...string) error {
 	if s.final != nil {

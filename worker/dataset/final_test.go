@@ -32,12 +32,12 @@ func TestMarksFindRecordsThatHaveMoved(t *testing.T) {
 		split, _ := timed(t, first, last, job.Data{Holdout: &job.Holdout{Column: "time", ValidFrom: from}}).Split("valid")
 		return split
 	}
-	marks, err := validation(0, 5000, "4000").Marks(t.Context())
+	marks, err := validation(0, 5000, "4000").PartOfMarks(t.Context(), 0, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for from, want := range map[string]bool{"4000": true, "4777": true, "5000": false} {
-		if found, err := validation(1234, 7000, from).FindMarks(t.Context(), marks); err != nil || len(found) > 0 != want {
+		if found, err := validation(1234, 7000, from).FindMarksInPart(t.Context(), marks, 0, 1); err != nil || len(found) > 0 != want {
 			t.Errorf("the records from %s on have the marks %v: %v", from, found, err)
 		}
 	}

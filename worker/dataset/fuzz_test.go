@@ -35,7 +35,7 @@ func FuzzCSV(f *testing.F) {
 		got := all(t, s, "train")
 		r := csv.NewReader(strings.NewReader(strings.TrimPrefix(text, "\xef\xbb\xbf")))
 		want, err := r.ReadAll()
-		if err != nil || s.BadRecords() > 0 || strings.Contains(text, "\r") {
+		if err != nil || s.badRecords > 0 || strings.Contains(text, "\r") {
 			return // encoding/csv rewrites line breaks inside quotes
 		}
 		fcol, lcol := slices.Index(want[0], "f"), slices.Index(want[0], "label")

@@ -80,8 +80,8 @@ func TestHoldoutPutsEveryRecordIntoOneSplit(t *testing.T) {
 			if rows != 20_000 || len(all) != 20_000 {
 				t.Errorf("%d rows of %d users, want 20,000 of each", rows, len(all))
 			}
-			if s.BadRecords() != 1 {
-				t.Errorf("%d bad records, want 1", s.BadRecords())
+			if s.badRecords != 1 {
+				t.Errorf("%d bad records, want 1", s.badRecords)
 			}
 		})
 	}

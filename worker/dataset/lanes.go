@@ -119,7 +119,7 @@ func (o *Order) ReadEpoch(ctx context.Context, dst *Batch, seed, epoch uint64, l
 	return p.set.deliver(dst)
 }
 
-// Locate returns where the row is that stands at a position of an epoch, as Split.Locate does.
+// Locate is Split.LocateRow for the row at a position of an epoch.
 func (o *Order) Locate(ctx context.Context, seed, epoch uint64, position int64) (string, error) {
 	p := o.split
 	if err := p.check(position, position+1); err != nil {

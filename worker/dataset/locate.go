@@ -10,21 +10,8 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 )
 
-// Locate returns where the row is that stands at a position of an epoch's order:
-// its file and line, or what the format has in place of lines. The file is read
-// again, so it is for messages only.
-func (p *Split) Locate(ctx context.Context, seed, epoch uint64, position int64) (string, error) {
-	if err := p.check(position, position+1); err != nil {
-		return "", err
-	}
-	order := p.shuffle(seed, epoch)
-	window := order.Enter(order.WindowOf(position))
-	var number int64
-	window.Locate(position, position+1, func(at, row int) { number = p.start[order.Units[at]] + int64(row) })
-	return p.LocateRow(ctx, number)
-}
-
-// LocateRow is Locate for a row in the order of the files.
+// LocateRow returns the file and the line of a row, or what the format has in place of lines. Rows count in the order of the
+// files. The file is read again, so this is for messages only.
 func (p *Split) LocateRow(ctx context.Context, row int64) (string, error) {
 	if err := p.check(row, row+1); err != nil {
 		return "", err

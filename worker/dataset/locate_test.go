@@ -46,15 +46,16 @@ func TestRowsAreLocated(t *testing.T) {
 			t.Errorf("row %d is at %s (%v), want %s", i, got, err, lines[b.Keys[i]])
 		}
 	}
-	if err := p.ReadEpoch(ctx, &b, 3, 2, 0, rows); err != nil {
+	order := p.Order(new(job.Job))
+	if err := order.ReadEpoch(ctx, &b, 3, 2, 0, rows); err != nil {
 		t.Fatal(err)
 	}
 	for i := int64(0); i < rows; i += 997 {
-		if got, err := p.Locate(ctx, 3, 2, i); err != nil || !strings.HasSuffix(got, lines[b.Keys[i]]) {
+		if got, err := order.Locate(ctx, 3, 2, i); err != nil || !strings.HasSuffix(got, lines[b.Keys[i]]) {
 			t.Errorf("position %d is at %s (%v), want %s", i, got, err, lines[b.Keys[i]])
 		}
 	}
-	if _, err := p.Locate(ctx, 3, 2, rows); err == nil {
+	if _, err := order.Locate(ctx, 3, 2, rows); err == nil {
 		t.Error("a position behind the end was located")
 	}
 	generated := open(t, job.Data{Format: "synthetic", Synthetic: &job.Synthetic{TrainRows: 20}})

@@ -22,11 +22,6 @@ const (
 	markSearched = 1 << 18
 )
 
-// Marks returns some that are spread evenly over the split.
-func (p *Split) Marks(ctx context.Context) (marks []string, err error) {
-	return p.PartOfMarks(ctx, 0, 1)
-}
-
 // PartOfMarks does one of so many equal parts of the work of Marks.
 func (p *Split) PartOfMarks(ctx context.Context, part, parts int) (marks []string, err error) {
 	for _, lo := range startsIn(p.Rows(), max(markRecords, (p.Rows()+marksEach-1)/marksEach), part, parts) {
@@ -43,11 +38,6 @@ func (p *Split) PartOfMarks(ctx context.Context, part, parts int) (marks []strin
 		}
 	}
 	return marks, nil
-}
-
-// FindMarks returns those of some marks whose records the split has.
-func (p *Split) FindMarks(ctx context.Context, marks []string) (found []string, err error) {
-	return p.FindMarksInPart(ctx, marks, 0, 1)
 }
 
 // FindMarksInPart does one of so many equal parts of the work of FindMarks.

@@ -17,7 +17,7 @@ func TestHeldOutRecordsAreDecodedSparingly(t *testing.T) {
 	d := filesOf(t, "csv", map[string]string{"train.csv": text})
 	d.Holdout = &job.Holdout{Valid: 0.1, Test: 0.1}
 	alone := open(t, d)
-	want, err := alone.splits["valid"].Marks(t.Context())
+	want, err := alone.splits["valid"].PartOfMarks(t.Context(), 0, 1)
 	if err != nil || len(want) != marksEach {
 		t.Fatalf("the marks are %v: %v", want, err)
 	}

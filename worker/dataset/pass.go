@@ -236,7 +236,9 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 		if err := p.Close(); err != nil {
 			return nil, err
 		}
-		s, err := choosingIdentity(p.data, func(d job.Data) (*Set, error) { return openIdentified(ctx, d, s.log, newCensuses()) })
+		s, err := choosingIdentity(p.data, func(d job.Data) (*Set, error) {
+			return openConfigured(ctx, d, s.log, func(whole *Set) { whole.counted = newCensuses() })
+		})
 		if err == nil {
 			p.keepInventory(ctx, s, x.Habits, s.entries, s.counted.files)
 		}

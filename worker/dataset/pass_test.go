@@ -210,7 +210,7 @@ func compareWithOpen(t *testing.T, d job.Data, fails bool) {
 			continue
 		}
 		facts := func(s *Set) []any {
-			all := []any{s.Digest(), s.BadRecords(), s.Notices(), s.FieldValues(), len(s.splits)}
+			all := []any{s.Digest(), s.badRecords, s.Notices(), s.FieldValues(), len(s.splits)}
 			for _, u := range s.splits["train"].units {
 				all = append(all, u.number, u.Line, u.marks)
 			}
@@ -425,8 +425,8 @@ func FuzzSharedPass(f *testing.F) {
 		if err == nil {
 			defer want.Close()
 			defer got.Close()
-			if got.Digest() != want.Digest() || got.BadRecords() != want.BadRecords() || !slices.Equal(got.Notices(), want.Notices()) {
-				t.Errorf("%d bad records and %v, want %d and %v, or other digests", got.BadRecords(), got.Notices(), want.BadRecords(), want.Notices())
+			if got.Digest() != want.Digest() || got.badRecords != want.badRecords || !slices.Equal(got.Notices(), want.Notices()) {
+				t.Errorf("%d bad records and %v, want %d and %v, or other digests", got.badRecords, got.Notices(), want.badRecords, want.Notices())
 			}
 		}
 	})

@@ -4,7 +4,7 @@
 //
 // A log has no test split, but its newest events are stored under that name, because a data set knows only three splits. A job
 // has three stages. The towers train on "train" and are validated on "valid". The blend is fitted and measured on held-out
-// events (job.SplitBlend). The towers then train on the newest events (job.SplitNewest), which dataset.Set.TrainOnTest reads from "test".
+// events (job.SplitBlend). The towers then train on the newest events (job.SplitNewest), which dataset.Set.TrainOnHeldOut reads from "test".
 package events
 
 import (
