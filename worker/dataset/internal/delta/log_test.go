@@ -116,3 +116,14 @@ func FuzzVector(f *testing.F) {
 		}
 	})
 }
+
+func TestAVersionWhoseCommitIsMissingIsNotReplacedByAnOlderOne(t *testing.T) {
+	t.Parallel()
+	// The checkpoint makes up the newest version, although the commit of version 2 is gone.
+	names := []string{commit(0), commit(1), commit(3), fmt.Sprintf("%020d.checkpoint.parquet", 3)}
+	for version, want := range []bool{true, true, false, true} {
+		if _, whole := UpTo(names, int64(version)); whole != want {
+			t.Errorf("version %d can be read: %v, want %v", version, whole, want)
+		}
+	}
+}

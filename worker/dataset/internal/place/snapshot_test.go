@@ -2,6 +2,7 @@ package place
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 )
 
@@ -21,5 +22,13 @@ func TestAShortenedSelectionHasRoomForAFollowersJob(t *testing.T) {
 	}
 	if _, err := pinned(ctx, files[2:], "/data", "t"); err == nil {
 		t.Error("a file that is gone is not missed")
+	}
+}
+
+func TestAShortenedSelectionKeepsTheVersionsOfItsTables(t *testing.T) {
+	tables := []Entry{{Name: "t", At: "7", Asked: "main", Metadata: "s3://lake/t/metadata/7.json"}}
+	short := Snapshot{Selection: {}, Versions: tables, "t": {{Name: "t/part-0.parquet"}}}.Shortened()
+	if !slices.Equal(short[Versions], tables) {
+		t.Errorf("the tables are %+v, want %+v", short[Versions], tables)
 	}
 }
