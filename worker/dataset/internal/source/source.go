@@ -1,5 +1,8 @@
 // Package source reads files of every format (CSV, TSV, JSON Lines, libsvm, libffm, Parquet, Arrow) as Arrow record batches. It cuts
 // a file into units, ranges of rows that can be read independently of each other.
+//
+// CSV has a reader of its own, because encoding/csv neither cuts a file into byte ranges for parallel workers nor reads quotes
+// that are escaped with a backslash, as Spark writes them.
 package source
 
 import (
