@@ -18,9 +18,9 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 	"github.com/fathom-train/fathom/worker/dataset/internal/synthetic"
 	"github.com/fathom-train/fathom/worker/dataset/request"
 )
@@ -28,7 +28,7 @@ import (
 // Set is the data of one job: up to three splits over one schema and one
 // cache. It is safe for concurrent use.
 type Set struct {
-	files      *place.Files
+	files      *storage.Files
 	schema     *schema.Schema
 	fields     []job.Field // of the model, as the job has them
 	numbers    derive.Numbers

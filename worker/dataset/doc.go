@@ -54,7 +54,7 @@
 // scoring requests, preview samples files that no job describes yet, discovery tells which files a job names, and eventlog reads
 // and writes event logs.
 //
-// Below internal/, in the order in which data pass through them: place finds files, source reads their
+// Below internal/, in the order in which data pass through them: storage finds files, source reads their
 // formats (synthetic generates records instead), cells reads values out of Arrow arrays, normal gives them one
 // text, spelling parses containers into one tree and rewrites times and decimals as training had them, schema and encode turn them into keys,
 // block holds the result, and order shuffles it. Package fault has

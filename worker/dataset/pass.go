@@ -14,9 +14,9 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 	"github.com/fathom-train/fathom/worker/dataset/internal/synthetic"
 )
 
@@ -38,7 +38,7 @@ type Pass struct {
 type passFile struct {
 	*source.Lazy
 	split int
-	found *place.File // nil: generated
+	found *storage.File // nil: generated
 }
 
 // indexFormat changes with the structures that workers exchange and store. It is part of every key and shape.

@@ -11,26 +11,26 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // spill keeps decoded blocks on disk that memory has no room for. Its files belong to one
 // Set and hold blocks as they are in memory, so they need no version. Without room, or with
 // a disk that fails, the files of the data are read again.
 type spill struct {
-	files *place.Files
+	files *storage.Files
 	log   *slog.Logger
 
 	mu sync.Mutex // guards what follows
 	// written are the files, and writes counts the blocks, which go to them in turn.
-	written []*place.Scratch
+	written []*storage.Scratch
 	writes  int
 	off     bool // nothing more is written, which was said
 }
 
 // spilled is where a block is on disk; size is 0 where it is not.
 type spilled struct {
-	file *place.Scratch
+	file *storage.Scratch
 	at   int64
 	size int
 	sum  uint64
@@ -40,7 +40,7 @@ type spilled struct {
 const threadsOfFile, spillFilesMax = 4, 8
 
 // open returns the file for the next block, which is made when it is first needed; nil when there is none.
-func (s *spill) open() *place.Scratch {
+func (s *spill) open() *storage.Scratch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.off && len(s.written) < min((runtime.GOMAXPROCS(0)+threadsOfFile-1)/threadsOfFile, spillFilesMax) {

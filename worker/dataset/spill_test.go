@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // TestLaterEpochsReadTheDisk: data that memory has no room for are read from their files
@@ -51,7 +51,7 @@ func TestLaterEpochsReadTheDisk(t *testing.T) {
 		if err := s.spill.close(); err != nil { // for a cache of its own
 			t.Fatal(err)
 		}
-		s.spill = &spill{files: place.New(place.NewCache(cache, c.limit), s.log), log: s.log}
+		s.spill = &spill{files: storage.New(storage.NewCache(cache, c.limit), s.log), log: s.log}
 		for _, u := range s.splits["train"].units {
 			u.disk = spilled{}
 		}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // Arrived is a file that the training split names now.
@@ -51,7 +51,7 @@ func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
 
 // TakeSurvey is Arrivals, and also tells who is writing there.
 func TakeSurvey(ctx context.Context, d job.Data) (s Survey, err error) {
-	ctx = place.Release(ctx)
+	ctx = storage.Release(ctx)
 	in := source.NewFiles(slog.Default())
 	defer in.Close() // read only
 	taken := map[string]bool{}
@@ -60,11 +60,11 @@ func TakeSurvey(ctx context.Context, d job.Data) (s Survey, err error) {
 		others = append(others, d.Events.Forget...)
 	}
 	now := time.Now()
-	lives := func(w *place.Writer) bool { return w != nil && now.Sub(w.Changed) < writerPatience }
-	met := map[*place.Writer]bool{}
+	lives := func(w *storage.Writer) bool { return w != nil && now.Sub(w.Changed) < writerPatience }
+	met := map[*storage.Writer]bool{}
 	for i, p := range slices.Concat(others, d.Train) {
 		found, err := in.Find(ctx, d.Root, p, d.Rules < job.RulesNormal)
-		if err != nil && !errors.As(err, new(place.None)) {
+		if err != nil && !errors.As(err, new(storage.None)) {
 			return Survey{}, err
 		}
 		for _, f := range found {
@@ -99,5 +99,5 @@ func TakeSurvey(ctx context.Context, d job.Data) (s Survey, err error) {
 // WithListing is what 0.6 had in place of a Snapshot, and serves the jobs that it has interrupted. listed returns checksums of the names of the files
 // that were found under the context, or nil if those are over 16,384. Given these as only, patterns and folders stand for no other files.
 func WithListing(ctx context.Context, only []uint32) (_ context.Context, listed func() []uint32) {
-	return place.WithListing(ctx, only)
+	return storage.WithListing(ctx, only)
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // Snapshot lists the files that a job began with, so that it can open its data again after their folder has grown. It is
@@ -36,7 +36,7 @@ func TakeSnapshot(ctx context.Context, d job.Data, log *slog.Logger) (Snapshot, 
 	if !inTables {
 		log.Warn("the job has too many files for a list of them, so no file must arrive among them until it is done")
 	}
-	return place.Snapshot{place.Versions: snapshot[place.Versions]}.Encode()
+	return storage.Snapshot{storage.Versions: snapshot[storage.Versions]}.Encode()
 }
 
 // Select lists some of the files that the training split names, for a job that cannot name each. The job's training files are
@@ -48,20 +48,20 @@ func Select(ctx context.Context, d job.Data, names []string) (patterns []string,
 	for _, name := range names {
 		wanted[job.BareName(name)] = true
 	}
-	snapshot := place.Snapshot{place.Selection: {}}
+	snapshot := storage.Snapshot{storage.Selection: {}}
 	for _, pattern := range d.Train {
 		found, err := in.Find(ctx, d.Root, pattern, d.Rules < job.RulesNormal)
-		if err != nil && !errors.As(err, new(place.None)) {
+		if err != nil && !errors.As(err, new(storage.None)) {
 			return nil, nil, err
 		}
-		found = slices.DeleteFunc(found, func(f place.File) bool {
+		found = slices.DeleteFunc(found, func(f storage.File) bool {
 			name := job.BareName(f.NameIn(d.Root, pattern))
 			defer delete(wanted, name)
 			return !wanted[name]
 		})
 		if len(found) > 0 {
 			patterns = append(patterns, pattern)
-			snapshot[pattern] = place.Entries(found, d.Root, pattern)
+			snapshot[pattern] = storage.Entries(found, d.Root, pattern)
 			snapshot.AddVersions(found)
 		}
 	}
@@ -71,7 +71,7 @@ func Select(ctx context.Context, d job.Data, names []string) (patterns []string,
 			if len(patterns) == 0 {
 				patterns = d.Train[:1]
 			}
-			snapshot[patterns[0]] = append(snapshot[patterns[0]], place.Entry{Name: name})
+			snapshot[patterns[0]] = append(snapshot[patterns[0]], storage.Entry{Name: name})
 		}
 	}
 	encoded, err := snapshot.Encode()
@@ -90,24 +90,24 @@ func StateOfFiles(ctx context.Context, d job.Data) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	delete(snapshot, place.Versions) // a commit may leave these files as they are
+	delete(snapshot, storage.Versions) // a commit may leave these files as they are
 	encoded, err := snapshot.Encode()
 	return fmt.Sprintf("%x", sha256.Sum256(encoded)), err
 }
 
 // listFiles returns a snapshot of any size, and whether all its files are in tables. Only the training files must be there: whoever
 // needs the others reports them.
-func listFiles(ctx context.Context, d job.Data) (snapshot place.Snapshot, inTables bool, err error) {
+func listFiles(ctx context.Context, d job.Data) (snapshot storage.Snapshot, inTables bool, err error) {
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
-	snapshot, inTables = place.Snapshot{}, true
+	snapshot, inTables = storage.Snapshot{}, true
 	for _, s := range namedFiles(d) {
 		for _, pattern := range s.patterns {
 			found, err := source.Find(ctx, in, d, s.setting, []string{pattern})
 			if err == nil {
-				snapshot[pattern] = place.Entries(found, d.Root, pattern)
+				snapshot[pattern] = storage.Entries(found, d.Root, pattern)
 				snapshot.AddVersions(found)
-				inTables = inTables && !slices.ContainsFunc(found, func(f place.File) bool { return f.Table == nil })
+				inTables = inTables && !slices.ContainsFunc(found, func(f storage.File) bool { return f.Table == nil })
 			} else if s.setting == schema.SplitNames[0] || !errors.As(err, new(*fault.InputError)) {
 				return nil, false, err
 			}
@@ -122,20 +122,20 @@ func (s Snapshot) Pin(ctx context.Context) context.Context {
 	if len(s) == 0 {
 		return ctx
 	}
-	return place.Pin(ctx, s)
+	return storage.Pin(ctx, s)
 }
 
 // Difference names the files that were not as in the snapshot when they were last looked for under a context of Pin.
 // It is empty if there are none.
-func Difference(ctx context.Context) string { return place.Difference(ctx) }
+func Difference(ctx context.Context) string { return storage.Difference(ctx) }
 
 // HoldVersions returns a context under which a table stays at the version at which it is first found, except for TakeSurvey.
 // It is for a command that looks at its data several times, and then ends.
-func HoldVersions(ctx context.Context) context.Context { return place.Hold(ctx) }
+func HoldVersions(ctx context.Context) context.Context { return storage.Hold(ctx) }
 
 // PingCatalog fails if the catalog of an Iceberg table does not answer. It loads no table.
 func PingCatalog(ctx context.Context, table bucket.Location) error {
-	return place.PingCatalog(ctx, table)
+	return storage.PingCatalog(ctx, table)
 }
 
 // Expired reports whether an error says that the version that a job reads has been removed from its table.

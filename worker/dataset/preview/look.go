@@ -8,9 +8,9 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // Table is a look at the files of a split: columns and some of their records.
@@ -107,12 +107,12 @@ func LookAt(ctx context.Context, d job.Data, split string, rows int) (*Table, er
 }
 
 // filesToLookAt makes a sample of some files readable, and returns them without and with their weights.
-func filesToLookAt(ctx context.Context, in *place.Files, d job.Data, all []place.File) (files []source.File, looked []lookedFile, err error) {
+func filesToLookAt(ctx context.Context, in *storage.Files, d job.Data, all []storage.File) (files []source.File, looked []lookedFile, err error) {
 	none := &fault.InputError{Msg: "there are no files to look at"}
 	if len(all) == 0 {
 		return nil, nil, none
 	}
-	var some []place.File
+	var some []storage.File
 	var weights []float64
 	for i, weight := range fileWeights(all, affordable(all)) {
 		if weight > 0 {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // Every record has about the same chance to be looked at, however the records are cut into files. A look reads all files if
@@ -35,7 +35,7 @@ type lookedFile struct {
 }
 
 // affordable returns how many of some files a look reads.
-func affordable(all []place.File) int {
+func affordable(all []storage.File) int {
 	most := localDrawsMax
 	if all[0].Remote() {
 		most = remoteDrawsMax
@@ -43,7 +43,7 @@ func affordable(all []place.File) int {
 	return int(min(int64(most), max(drawsMin, bytesLooked*int64(len(all))/max(1, bytesOf(all)))))
 }
 
-func bytesOf(files []place.File) (total int64) {
+func bytesOf(files []storage.File) (total int64) {
 	for _, f := range files {
 		total += f.Size
 	}
@@ -52,7 +52,7 @@ func bytesOf(files []place.File) (total int64) {
 
 // fileWeights returns for how many files each one stands in a sample of about n, which is 0 for those that are not in it. The
 // sample has the first and the last file, and the values of every partition column up to the newest.
-func fileWeights(all []place.File, n int) []float64 {
+func fileWeights(all []storage.File, n int) []float64 {
 	if len(all) <= n {
 		return slices.Repeat([]float64{1}, len(all))
 	}
@@ -80,7 +80,7 @@ func fileWeights(all []place.File, n int) []float64 {
 }
 
 // partitionFiles returns the files of some values of each partition column, including the least and the greatest.
-func partitionFiles(all []place.File) (groups [][]int) {
+func partitionFiles(all []storage.File) (groups [][]int) {
 	files := map[string]map[string][]int{} // by column and value
 	for i, f := range all {
 		for _, p := range source.PartitionsOf(f) {

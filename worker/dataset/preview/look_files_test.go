@@ -7,14 +7,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 func TestASampleOfFilesStandsForAllPartitions(t *testing.T) {
-	var all []place.File
+	var all []storage.File
 	for _, country := range []string{"DE", "FR", "LI", "US"} {
 		for day := range 400 {
-			f := place.File{Size: 1000, Partitions: []place.Partition{{Column: "country", Value: country}, {Column: "day", Value: fmt.Sprint(day)}}}
+			f := storage.File{Size: 1000, Partitions: []storage.Partition{{Column: "country", Value: country}, {Column: "day", Value: fmt.Sprint(day)}}}
 			if country == "LI" {
 				f.Size = 1
 			}

@@ -16,9 +16,9 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // peekRows is how many records of a file are looked at to find out how to read it.
@@ -36,7 +36,7 @@ func Recognise(ctx context.Context, d job.Data) (job.Data, error) {
 	if len(all) == 0 {
 		return d, &fault.InputError{Msg: "there are no files to look at"}
 	}
-	files, err := source.PrepareAny(ctx, in, d, []place.File{telling(all)})
+	files, err := source.PrepareAny(ctx, in, d, []storage.File{telling(all)})
 	if err != nil {
 		return d, err
 	}
@@ -74,8 +74,8 @@ func Recognise(ctx context.Context, d job.Data) (job.Data, error) {
 const tellingBytes = 64 << 10
 
 // telling returns the first file that is large enough for that, or else the largest. A part may have one record, or none.
-func telling(all []place.File) place.File {
-	return slices.MaxFunc(all, func(a, b place.File) int { return cmp.Compare(min(a.Size, tellingBytes), min(b.Size, tellingBytes)) })
+func telling(all []storage.File) storage.File {
+	return slices.MaxFunc(all, func(a, b storage.File) int { return cmp.Compare(min(a.Size, tellingBytes), min(b.Size, tellingBytes)) })
 }
 
 // recogniseColumns takes the delimiter and the quotes that cut the records into most columns of which
@@ -192,9 +192,9 @@ func SideFiles(ctx context.Context, d job.Data) (map[string]string, error) {
 		return nil, err
 	}
 	names := map[string]string{}
-	for _, suffix := range place.SideSuffixes {
+	for _, suffix := range storage.SideSuffixes {
 		side, err := in.Beside(ctx, all[0], suffix)
-		if err != nil && !errors.As(err, new(*place.Fault)) { // a role may be allowed to read only the data file
+		if err != nil && !errors.As(err, new(*storage.Fault)) { // a role may be allowed to read only the data file
 			return nil, err
 		}
 		if side.Plain != nil {

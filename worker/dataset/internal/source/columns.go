@@ -10,9 +10,9 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // column is a column of a Parquet or Arrow file, or a field of a struct in one.
@@ -124,10 +124,10 @@ func declaredType(src Source, col int) arrow.DataType {
 	if !ok {
 		return arrow.BinaryTypes.String
 	}
-	var folder *place.Partition
+	var folder *storage.Partition
 	if p, ok := src.(*partitioned); ok {
 		folder = p.columns[col]
-		col = len(slices.DeleteFunc(slices.Clone(p.columns[:col]), func(c *place.Partition) bool { return c != nil }))
+		col = len(slices.DeleteFunc(slices.Clone(p.columns[:col]), func(c *storage.Partition) bool { return c != nil }))
 		src = p.Source
 	}
 	if n, ok := src.(*nested); ok && folder == nil {

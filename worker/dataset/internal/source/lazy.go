@@ -6,8 +6,8 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // Lazy is a source that is opened when it is first read: a worker that reads only its share does not touch most files.
@@ -31,9 +31,9 @@ type Habits struct {
 
 // NewLazy returns the source of a file that was found. Its readers wait in parked between the loads, and kept holds what was
 // scanned of its text.
-func NewLazy(in *place.Files, found place.File, d job.Data, s *schema.Schema, parked *Parked, kept *Kept) *Lazy {
+func NewLazy(in *storage.Files, found storage.File, d job.Data, s *schema.Schema, parked *Parked, kept *Kept) *Lazy {
 	return &Lazy{name: found.Name, Size: found.Size, Version: found.Version, open: func(ctx context.Context) (Source, error) {
-		files, err := prepare(ctx, in, d, []place.File{found})
+		files, err := prepare(ctx, in, d, []storage.File{found})
 		if err != nil {
 			return nil, err
 		}

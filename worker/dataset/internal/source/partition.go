@@ -14,8 +14,8 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // Open opens one file with the columns that its folders stand for. A column of the
@@ -48,7 +48,7 @@ func FolderHint(f File, d job.Data) string {
 func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, error) {
 	partitions := PartitionsOf(f.Found)
 	for _, side := range f.Found.Sides {
-		partitions = append(slices.Clip(partitions), place.Partition{Column: side.Column, Value: "1", Missing: side.Column == job.QueryFile})
+		partitions = append(slices.Clip(partitions), storage.Partition{Column: side.Column, Value: "1", Missing: side.Column == job.QueryFile})
 	}
 	if s == nil || len(partitions)+len(absent) == 0 && f.Found.Table == nil {
 		return openNested(f, d, s)
@@ -57,7 +57,7 @@ func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, e
 	if err != nil {
 		return nil, err
 	}
-	p := &partitioned{columns: make([]*place.Partition, 1+len(s.Columns))}
+	p := &partitioned{columns: make([]*storage.Partition, 1+len(s.Columns))}
 	inner := *s
 	inner.Columns = nil
 	for i, column := range append([]string{s.Label}, s.Columns...) {
@@ -70,7 +70,7 @@ func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, e
 			p.columns[i] = tableColumn(&f.Found, own, column)
 		}
 		if slices.Contains(absent, column) || lacksItsStruct(&f.Found, own, column) {
-			p.columns[i] = &place.Partition{Column: column, Missing: true}
+			p.columns[i] = &storage.Partition{Column: column, Missing: true}
 		}
 		if p.columns[i] == nil {
 			inner.Columns = append(inner.Columns, column)
@@ -99,20 +99,20 @@ func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, e
 
 // tableColumn returns the value that a column of a table has in a file that does not store it: that of its partition, or
 // a missing one if the column was added to the table later. It returns nil for other columns.
-func tableColumn(f *place.File, own []string, column string) *place.Partition {
+func tableColumn(f *storage.File, own []string, column string) *storage.Partition {
 	i, err := schema.FindColumn(f.Table.Columns, column)
 	if _, absent := schema.FindColumn(own, column); err != nil || absent == nil {
 		return nil
 	}
 	name := f.Table.Columns[i]
-	if k := slices.IndexFunc(f.Partitions, func(p place.Partition) bool { return p.Column == name }); k >= 0 {
+	if k := slices.IndexFunc(f.Partitions, func(p storage.Partition) bool { return p.Column == name }); k >= 0 {
 		return &f.Partitions[k]
 	}
-	return &place.Partition{Column: name, Missing: true}
+	return &storage.Partition{Column: name, Missing: true}
 }
 
 // lacksItsStruct reports whether a column is a field with a default value, and the file is older than the struct around it.
-func lacksItsStruct(f *place.File, own []string, column string) bool {
+func lacksItsStruct(f *storage.File, own []string, column string) bool {
 	if f.Table == nil || f.Table.Within[column] == "" {
 		return false
 	}
@@ -172,7 +172,7 @@ func StoredColumns(f File, d job.Data) ([]string, error) {
 type partitioned struct {
 	Source
 	// columns has an element per column of the record batch: nil for those in the file.
-	columns []*place.Partition
+	columns []*storage.Partition
 	// sides replace some of those, by their places.
 	sides map[int]*sideColumn
 	// absent are the columns that it lacks. refuse returns the error of a reader that needs one of them.
@@ -244,7 +244,7 @@ func (p *partitioned) Load(ctx context.Context, u *Unit, consume func(*cells.Rec
 }
 
 // constant is a column of text with one value.
-func constant(p *place.Partition, rows int) arrow.Array {
+func constant(p *storage.Partition, rows int) arrow.Array {
 	b := array.NewBinaryBuilder(memory.DefaultAllocator, arrow.BinaryTypes.Binary)
 	b.Reserve(rows)
 	for range rows {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // PartitionTime is the column with the time that folders such as year=2026/month=9/day=22 stand for.
@@ -16,20 +16,20 @@ const PartitionTime = "partition_time"
 var timePartNames = [...][]string{{"year", "yr", "yyyy", "y"}, {"month", "mon", "mo", "mm", "m"}, {"day", "dd", "d"}, {"hour", "hr", "hh", "h"}}
 
 // PartitionsOf returns the columns of a file's folders, with PartitionTime if they have a time.
-func PartitionsOf(f place.File) []place.Partition {
+func PartitionsOf(f storage.File) []storage.Partition {
 	parts := TimeParts(f)
-	if parts == nil || slices.ContainsFunc(f.Partitions, func(p place.Partition) bool { return p.Column == PartitionTime }) {
+	if parts == nil || slices.ContainsFunc(f.Partitions, func(p storage.Partition) bool { return p.Column == PartitionTime }) {
 		return f.Partitions
 	}
 	text, ok := timeOf(parts)
-	return append(slices.Clip(f.Partitions), place.Partition{Column: PartitionTime, Value: text, Missing: !ok})
+	return append(slices.Clip(f.Partitions), storage.Partition{Column: PartitionTime, Value: text, Missing: !ok})
 }
 
 // TimeParts returns the partitions that make up PartitionTime, from the year down. It takes a year and a month at least.
 // Their names may have a prefix, as event_year has.
-func TimeParts(f place.File) (parts []place.Partition) {
+func TimeParts(f storage.File) (parts []storage.Partition) {
 	for _, names := range timePartNames {
-		i := slices.IndexFunc(f.Partitions, func(p place.Partition) bool {
+		i := slices.IndexFunc(f.Partitions, func(p storage.Partition) bool {
 			return slices.Contains(names, strings.ToLower(p.Column[strings.LastIndex(p.Column, "_")+1:]))
 		})
 		if i < 0 {
@@ -44,7 +44,7 @@ func TimeParts(f place.File) (parts []place.Partition) {
 }
 
 // timeOf spells the start of the period that some TimeParts name. ok is false if they name none.
-func timeOf(parts []place.Partition) (text string, ok bool) {
+func timeOf(parts []storage.Partition) (text string, ok bool) {
 	numbers := [len(timePartNames)]int{0, 1, 1, 0}
 	for i, p := range parts {
 		var err error

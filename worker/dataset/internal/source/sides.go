@@ -17,8 +17,8 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // LightGBM keeps the sample weights of FILE in FILE.weight, and the sizes of its queries in FILE.query. Both become columns.
@@ -27,7 +27,7 @@ import (
 const sideRecordsMax = 50_000_000
 
 // findSides sets those of a file.
-func findSides(ctx context.Context, in *place.Files, d job.Data, split string, f *place.File) error {
+func findSides(ctx context.Context, in *storage.Files, d job.Data, split string, f *storage.File) error {
 	for _, column := range []string{d.Weight, d.Group} {
 		if column != job.WeightFile && column != job.QueryFile {
 			continue
@@ -44,7 +44,7 @@ func findSides(ctx context.Context, in *place.Files, d job.Data, split string, f
 
 // nameSides tells the queries of the files of a split apart by the paths of these files. A path has no more folders than that
 // takes, so that the model does not depend on where the data lie.
-func nameSides(all []place.File) {
+func nameSides(all []storage.File) {
 	common := map[string]string{} // the folder that all files of a name are below, with its slash
 	for _, f := range all {
 		if len(f.Sides) == 0 {
@@ -75,7 +75,7 @@ type sideColumn struct {
 }
 
 // readSide reads a side that is there, and checks that it fits the records of its source.
-func readSide(src Source, side place.Side) (*sideColumn, error) {
+func readSide(src Source, side storage.Side) (*sideColumn, error) {
 	t, ok := stored(src).(*textFile)
 	if !ok {
 		return nil, &fault.InputError{File: side.Name, Msg: "only a text file can have such a file beside it: store its values in a column"}

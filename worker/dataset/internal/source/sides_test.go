@@ -3,14 +3,14 @@ package source
 import (
 	"testing"
 
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 func TestQueriesOfFilesOfOneNameStayApart(t *testing.T) {
 	want := map[string]string{"/t/dt=1/a.txt": "dt=1/a.txt", "/t/dt=11/h=1/a.txt": "dt=11/h=1/a.txt", "/t/dt=1/b.txt": "b.txt"}
-	var files []place.File
+	var files []storage.File
 	for name := range want {
-		files = append(files, place.File{Name: name, Sides: make([]place.Side, 1)})
+		files = append(files, storage.File{Name: name, Sides: make([]storage.Side, 1)})
 	}
 	nameSides(files)
 	for _, f := range files {

@@ -4,16 +4,16 @@ import (
 	"context"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // SomeFiles makes up to n files of a split readable, evenly spread over all.
-func SomeFiles(ctx context.Context, in *place.Files, d job.Data, split string, patterns []string, n int) ([]File, error) {
+func SomeFiles(ctx context.Context, in *storage.Files, d job.Data, split string, patterns []string, n int) ([]File, error) {
 	all, err := Find(ctx, in, d, split, patterns)
 	if err != nil {
 		return nil, err
 	}
-	some := make([]place.File, min(n, len(all)))
+	some := make([]storage.File, min(n, len(all)))
 	for i := range some {
 		some[i] = all[i*len(all)/len(some)]
 	}
@@ -21,8 +21,8 @@ func SomeFiles(ctx context.Context, in *place.Files, d job.Data, split string, p
 }
 
 // PrepareAny decompresses and decodes files whose format may differ from the format of d.
-func PrepareAny(ctx context.Context, in *place.Files, d job.Data, some []place.File) ([]File, error) {
-	contents, err := in.Prepare(ctx, some, place.Text{Encoding: d.Encoding})
+func PrepareAny(ctx context.Context, in *storage.Files, d job.Data, some []storage.File) ([]File, error) {
+	contents, err := in.Prepare(ctx, some, storage.Text{Encoding: d.Encoding})
 	if err != nil {
 		return nil, FaultOf(err, "")
 	}

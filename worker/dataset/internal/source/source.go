@@ -19,8 +19,8 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
-	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // BlockRows bounds the rows of a record batch and is the size of a text unit.
@@ -90,7 +90,7 @@ type Unit struct {
 }
 
 // input is an open file.
-type input = place.Input
+type input = storage.Input
 
 // File is an input file, wherever it lies.
 type File struct {
@@ -98,8 +98,8 @@ type File struct {
 	Path string
 	// Size is that of the text or the table in it, also when the file is compressed.
 	Size  int64
-	Found place.File
-	Plain *place.Content
+	Found storage.File
+	Plain *storage.Content
 	// Head makes a scan of text end after the first unit.
 	Head bool
 	// parked and kept are nil unless the file is read by shares.
@@ -126,24 +126,24 @@ func (f *File) guard(err *error) {
 }
 
 // diskCache holds what objects and compressed files become.
-var diskCache = sync.OnceValue(func() *place.Cache { return place.NewCache(place.DefaultDir(), 0) })
+var diskCache = sync.OnceValue(func() *storage.Cache { return storage.NewCache(storage.DefaultDir(), 0) })
 
 // SetCache is dataset.SetCache.
 func SetCache(setting string) error {
-	c, err := place.ParseCache(setting)
+	c, err := storage.ParseCache(setting)
 	if err == nil {
-		diskCache = func() *place.Cache { return c }
+		diskCache = func() *storage.Cache { return c }
 	}
 	return err
 }
 
 // NewFiles returns the set of the files of some data, which holds on to their copies.
-func NewFiles(log *slog.Logger) *place.Files { return place.New(diskCache(), log) }
+func NewFiles(log *slog.Logger) *storage.Files { return storage.New(diskCache(), log) }
 
 // Find returns the files that the patterns of one split name: in the order of the
 // patterns, the matches of a glob and what a folder holds by name.
-func Find(ctx context.Context, in *place.Files, d job.Data, split string, patterns []string) (all []place.File, err error) {
-	if err := place.CheckEncoding(d.Encoding); err != nil {
+func Find(ctx context.Context, in *storage.Files, d job.Data, split string, patterns []string) (all []storage.File, err error) {
+	if err := storage.CheckEncoding(d.Encoding); err != nil {
 		return nil, &fault.InputError{Msg: "data.encoding: " + err.Error()}
 	}
 	name := "data." + split
@@ -154,7 +154,7 @@ func Find(ctx context.Context, in *place.Files, d job.Data, split string, patter
 	for _, p := range patterns {
 		// The first rules left nothing out.
 		found, err := in.Find(ctx, d.Root, p, d.Rules < job.RulesNormal)
-		if errors.Is(err, place.ErrPattern) {
+		if errors.Is(err, storage.ErrPattern) {
 			return nil, &fault.InputError{Msg: fmt.Sprintf("%s: %q is not a valid pattern", name, p)}
 		}
 		if err != nil {
@@ -169,7 +169,7 @@ func Find(ctx context.Context, in *place.Files, d job.Data, split string, patter
 			if !filepath.IsAbs(p) && !strings.Contains(p, "://") {
 				where = fmt.Sprintf(" in data.root %q (another directory: --root DIR, or for a training --set spec.data.root=DIR)", d.Root)
 			}
-			return nil, FaultOf(&place.Fault{Msg: fmt.Sprintf("%s: %q%s", what, p, where)}, name+": ")
+			return nil, FaultOf(&storage.Fault{Msg: fmt.Sprintf("%s: %q%s", what, p, where)}, name+": ")
 		}
 		for _, f := range found {
 			if named[f.Name] {
@@ -194,7 +194,7 @@ func Find(ctx context.Context, in *place.Files, d job.Data, split string, patter
 func VectorsSetting(i int) string { return fmt.Sprintf("fields[%d].vectors.file", i) }
 
 // Resolve finds the files of a split and makes them readable.
-func Resolve(ctx context.Context, in *place.Files, d job.Data, split string, patterns []string) ([]File, error) {
+func Resolve(ctx context.Context, in *storage.Files, d job.Data, split string, patterns []string) ([]File, error) {
 	all, err := FindReadable(ctx, in, d, split, patterns)
 	if err != nil {
 		return nil, err
@@ -203,7 +203,7 @@ func Resolve(ctx context.Context, in *place.Files, d job.Data, split string, pat
 }
 
 // FindReadable is Find, and refuses more files than a job in time order can train on.
-func FindReadable(ctx context.Context, in *place.Files, d job.Data, split string, patterns []string) ([]place.File, error) {
+func FindReadable(ctx context.Context, in *storage.Files, d job.Data, split string, patterns []string) ([]storage.File, error) {
 	all, err := Find(ctx, in, d, split, patterns)
 	if err != nil {
 		return nil, err
@@ -215,12 +215,12 @@ func FindReadable(ctx context.Context, in *place.Files, d job.Data, split string
 }
 
 // TextOf returns how the files of d are encoded.
-func TextOf(d job.Data) place.Text {
-	return place.Text{Binary: !job.FormatNamed(d.Format).Text, Encoding: d.Encoding}
+func TextOf(d job.Data) storage.Text {
+	return storage.Text{Binary: !job.FormatNamed(d.Format).Text, Encoding: d.Encoding}
 }
 
 // prepare makes files readable.
-func prepare(ctx context.Context, in *place.Files, d job.Data, all []place.File) ([]File, error) {
+func prepare(ctx context.Context, in *storage.Files, d job.Data, all []storage.File) ([]File, error) {
 	contents, err := in.Prepare(ctx, all, TextOf(d))
 	if err != nil {
 		return nil, FaultOf(err, "")
@@ -236,7 +236,7 @@ func prepare(ctx context.Context, in *place.Files, d job.Data, all []place.File)
 
 // FaultOf makes what whoever named the data can mend an InputError.
 func FaultOf(err error, about string) error {
-	var f *place.Fault
+	var f *storage.Fault
 	if !errors.As(err, &f) {
 		return err
 	}
@@ -244,10 +244,10 @@ func FaultOf(err error, about string) error {
 	if f.File == "" {
 		input.Msg = about + f.Msg
 	}
-	if errors.As(err, new(place.Damaged)) {
+	if errors.As(err, new(storage.Damaged)) {
 		return input
 	}
-	return fault.Caused{Err: input, Cause: job.CauseUnreachable, Lasts: errors.As(err, new(place.Expired))}
+	return fault.Caused{Err: input, Cause: job.CauseUnreachable, Lasts: errors.As(err, new(storage.Expired))}
 }
 
 // checkParts refuses more files than there can be parts.
