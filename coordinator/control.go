@@ -114,8 +114,8 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 	if err := confined.check(j, r); err != nil {
 		return nil, err
 	}
-	asked := submission{Publish: r.GetPublish(), Trial: r.GetTrial(), Owner: callerOf(ctx).Name, Fence: confined.fence()}
-	ctx = bucket.Confine(ctx, asked.Fence)
+	asked := submission{Publish: r.GetPublish(), Trial: r.GetTrial(), Owner: callerOf(ctx).Name, Allowlist: confined.allowlist()}
+	ctx = bucket.Confine(ctx, asked.Allowlist)
 	var err error
 	if asked.Open, err = openSizesOf(r.GetSpec()); err != nil {
 		return nil, err

@@ -154,7 +154,7 @@ func (l *leader) lastEnded() *proto.EndedJob {
 
 func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto.WorkerOrder {
 	w := &proto.WorkerOrder{Job: r.id(), Run: r.groupRun(), Spec: r.stageSpec, DataDigest: r.position.digest, Task: proto.Task_TASK_INSPECT, Files: r.submitted.Files}
-	w.Fence = r.submitted.Fence
+	w.Fence = r.submitted.Allowlist
 	if !l.ready(r, n) {
 		w.TakeSnapshot = r.awaitsSnapshot()
 		w.Snapshot = r.snapshot
@@ -251,7 +251,7 @@ func (l *leader) groupOrders(n *node, leaders []string) []*proto.GroupOrder {
 		order := &proto.GroupOrder{
 			Job: r.groupJob(), Shard: uint32(s.ID), KeyLo: s.Lo, KeyHi: s.Hi, Members: r.members(s, l.nodes),
 			Bootstrap: !r.place.Formed && !r.ended(), Schema: r.schema(s.ID), NotifyVersion: r.position.lastStep,
-			Replica: own.Replica, Leader: leaders[i], Checkpoint: r.checkpoints.orderOf(i, n.name), Recomputes: r.recomputes(), Fence: r.submitted.Fence,
+			Replica: own.Replica, Leader: leaders[i], Checkpoint: r.checkpoints.orderOf(i, n.name), Recomputes: r.recomputes(), Fence: r.submitted.Allowlist,
 		}
 		if r.shards[s.ID].diverged[own.id()] {
 			order.Diverged = fmt.Sprintf("the other replicas of shard %d hold different data", s.ID)

@@ -14,7 +14,7 @@ import (
 )
 
 // A submitter's job is confined to the places that the cluster's operator has listed. The coordinator refuses what a request names
-// outside of them. Links and the files themselves can name further places, so the job also takes a fence to every process.
+// outside of them. Links and the files themselves can name further places, so the job also takes an allowlist to every process.
 
 // Places are absolute paths and URLs, in which {user} stands for a submitter's name.
 type Places struct {
@@ -71,7 +71,7 @@ func nested(a, b string) bool {
 	return within(a, []string{b}) == nil || within(b, []string{a}) == nil
 }
 
-func (c *confinement) fence() *proto.Fence {
+func (c *confinement) allowlist() *proto.Fence {
 	if c == nil {
 		return nil
 	}
@@ -84,7 +84,7 @@ func (c *confinement) fence() *proto.Fence {
 
 // confined returns the context for all that the coordinator reads and writes for a job.
 func (e *entry) confined(ctx context.Context) context.Context {
-	return bucket.Confine(ctx, e.submitted.Fence)
+	return bucket.Confine(ctx, e.submitted.Allowlist)
 }
 
 // check refuses a request that names other places. It opens none of them.
@@ -99,7 +99,7 @@ func (c *confinement) check(j *job.Job, r *proto.SubmitRequest) error {
 	for _, name := range slices.Concat(d.Train, d.Valid, d.Test, d.Catalog) {
 		at, _, err := bucket.Locate(d.Root, name)
 		if err == nil {
-			err = (&bucket.Fence{Read: c.Data}).Check(at, false)
+			err = (&bucket.Allowlist{Read: c.Data}).Check(at, false)
 		}
 		if err != nil {
 			return fmt.Errorf("spec.data: %w; move the files there, or ask the operator for --allow-data", err)
@@ -110,7 +110,7 @@ func (c *confinement) check(j *job.Job, r *proto.SubmitRequest) error {
 		models = append(models, from.Model, from.Replaces)
 	}
 	for _, model := range models {
-		if err := within(model, slices.Concat(c.Data, c.fence().GetWrite())); err != nil {
+		if err := within(model, slices.Concat(c.Data, c.allowlist().GetWrite())); err != nil {
 			return fmt.Errorf("the model to continue from: %w; copy it there, or ask the operator for --allow-data", err)
 		}
 	}
@@ -145,5 +145,5 @@ func within(location string, places []string) error {
 	if err != nil || location == "" {
 		return err
 	}
-	return (&bucket.Fence{Read: places}).Check(at, false)
+	return (&bucket.Allowlist{Read: places}).Check(at, false)
 }

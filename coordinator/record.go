@@ -60,9 +60,9 @@ type specRecord struct {
 type submission struct {
 	// Keep asks for a checkpoint of the trained model. The job trains only once that can be written.
 	Keep bool `json:"keep,omitempty"`
-	// Owner: see owners.go. Fence is that of a submitter's job.
-	Owner string       `json:"owner,omitempty"`
-	Fence *proto.Fence `json:"fence,omitempty"`
+	// Owner: see owners.go. Allowlist is nil unless the owner is a submitter.
+	Owner     string       `json:"owner,omitempty"`
+	Allowlist *proto.Fence `json:"fence,omitempty"`
 	// Source is the model that spec.from stood for when the job was accepted.
 	Source string `json:"source,omitempty"`
 	// Expires says that its checkpoints are in the coordinator's folder, and bounded as kept.go says.

@@ -175,7 +175,7 @@ func (d *Dispatcher) runner(ctx context.Context, order *proto.RemoteTask, favori
 	}
 	own := protobuf.CloneOf(order)
 	own.Id = fmt.Sprintf("%x-%d", d.Term, d.count.Add(1))
-	if f := bucket.FenceOf(ctx); f != nil {
+	if f := bucket.AllowlistOf(ctx); f != nil {
 		own.Fence = &proto.Fence{Read: f.Read, Write: f.Write}
 	}
 	begin := time.Now()

@@ -120,23 +120,23 @@ func TestColleaguesShareACluster(t *testing.T) {
 	c.says(c.by("ann", 0, "tune", c.job("tuned", true), "--trials", "3", "--ensemble", "1", "--page", "off", "--workdir", c.at("tuned")), "trial")
 	cli(t, 0, "predict", "--model", c.at("tuned"), "--data", c.at("data/tuned.csv"))
 	c.searchesBesideTheNextJob()
-	if line := c.unfenced(); line != "" {
+	if line := c.unconfined(); line != "" {
 		t.Fatal(line)
 	}
-	// An admin's job has no fence, which shows that the logs would tell.
+	// An admin's job has no allowlist, which shows that the logs would tell.
 	cli(t, 0, "certs", "issue", "admin", "root", "--ca", c.at("ca"), "--out", c.at("root"))
 	c.by("root", 0, "submit", c.job("free", true))
 	c.by("root", 0, "watch", "free")
-	if c.unfenced() == "" {
-		t.Error("no process has logged that it reads an admin's files without a fence")
+	if c.unconfined() == "" {
+		t.Error("no process has logged that it reads an admin's files without an allowlist")
 	}
 }
 
-// unfenced returns a line of the logs that says that a file of the team was reached without a fence, or the empty text.
-func (c *team) unfenced() string {
+// unconfined returns a line of the logs that says that a file of the team was reached without an allowlist, or the empty text.
+func (c *team) unconfined() string {
 	for _, p := range c.processes {
 		for line := range strings.Lines(p.Stderr.String()) {
-			if strings.Contains(line, "without a fence") && strings.Contains(line, c.dir) {
+			if strings.Contains(line, "without an allowlist") && strings.Contains(line, c.dir) {
 				return p.Cmd.Args[1] + ": " + line
 			}
 		}

@@ -48,7 +48,7 @@ func (a *Artifact) openAttached(lazily bool) error {
 		if lazily {
 			continue
 		}
-		f, err := verify(a.fence, a.dir, file)
+		f, err := verify(a.allowlist, a.dir, file)
 		if err != nil {
 			return err
 		}

@@ -116,7 +116,7 @@ func (a *Artifact) openCompact(read func(*tableFile, File) ([]byte, error)) (err
 
 // readWhole reads a file into the memory of a table. A server must not depend on a file that can be overwritten or lost.
 func (a *Artifact) readWhole(t *tableFile, file File) ([]byte, error) {
-	f, err := a.fence.Open(filepath.Join(a.dir, file.Name))
+	f, err := a.allowlist.Open(filepath.Join(a.dir, file.Name))
 	if err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ func OpenLazily(ctx context.Context, location string) (*Artifact, error) {
 
 func openAt(ctx context.Context, location string, other *Artifact, lazily bool) (*Artifact, error) {
 	if !strings.Contains(location, "://") {
-		return open(scratch.FenceFor(ctx, location), location, other, lazily)
+		return open(scratch.AllowlistFor(ctx, location), location, other, lazily)
 	}
 	return openTemporary(other, lazily, func(dir string) error {
 		if err := fetch(ctx, location, dir, other); err != nil {

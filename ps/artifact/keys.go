@@ -69,9 +69,9 @@ func (w *keyWriter) finish() (File, error) {
 }
 
 // readKeys reads the keys that have left a table.
-func readKeys(fence *bucket.Fence, dir string, c TableChanges) (keys []shard.Key, err error) {
+func readKeys(allowlist *bucket.Allowlist, dir string, c TableChanges) (keys []shard.Key, err error) {
 	defer recovered(&err)
-	f, err := verify(fence, dir, c.GoneFile)
+	f, err := verify(allowlist, dir, c.GoneFile)
 	if err != nil {
 		return nil, err
 	}

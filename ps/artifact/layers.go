@@ -113,7 +113,7 @@ func (l Layer) dirFrom(own string) string {
 }
 
 // openLayers opens and checks the files of layers, of which top is the first. Below them comes shared, unless that is nil.
-func (top *tableFile) openLayers(fence *bucket.Fence, dir string, layers []Layer, shared *tableFile, lazily bool) error {
+func (top *tableFile) openLayers(allowlist *bucket.Allowlist, dir string, layers []Layer, shared *tableFile, lazily bool) error {
 	t := top
 	for i, l := range layers {
 		at := l.dirFrom(dir)
@@ -121,14 +121,14 @@ func (top *tableFile) openLayers(fence *bucket.Fence, dir string, layers []Layer
 			t.below = &tableFile{schema: t.schema, precision: t.precision}
 			t = t.below
 		}
-		err := t.open(fence, at, l, lazily)
+		err := t.open(allowlist, at, l, lazily)
 		if l.Model != "" && errors.Is(err, fs.ErrNotExist) {
 			return errNoBase(l)
 		} else if err != nil {
 			return err
 		}
 		if l.Gone > 0 {
-			if t.gone, err = readKeys(fence, at, TableChanges{Gone: l.Gone, GoneFile: l.GoneFile}); err != nil {
+			if t.gone, err = readKeys(allowlist, at, TableChanges{Gone: l.Gone, GoneFile: l.GoneFile}); err != nil {
 				return err
 			}
 		}

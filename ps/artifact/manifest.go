@@ -299,8 +299,8 @@ func parseManifest(text []byte) (*Manifest, error) {
 }
 
 // readText reads a manifest's file.
-func readText(fence *bucket.Fence, dir, name string) ([]byte, error) {
-	f, err := fence.Open(filepath.Join(dir, name))
+func readText(allowlist *bucket.Allowlist, dir, name string) ([]byte, error) {
+	f, err := allowlist.Open(filepath.Join(dir, name))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
@@ -318,8 +318,8 @@ func readText(fence *bucket.Fence, dir, name string) ([]byte, error) {
 // ReadManifest reads the manifest of the artifact in a directory.
 func ReadManifest(dir string) (*Manifest, error) { return readManifest(nil, dir) }
 
-func readManifest(fence *bucket.Fence, dir string) (*Manifest, error) {
-	text, err := readText(fence, dir, ManifestName)
+func readManifest(allowlist *bucket.Allowlist, dir string) (*Manifest, error) {
+	text, err := readText(allowlist, dir, ManifestName)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Stat(filepath.Join(dir, ChangesName)); err == nil {
 			return nil, fmt.Errorf("%s has the changes from one model to the next, not a model: apply them first: %w", dir, ErrNone)

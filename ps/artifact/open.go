@@ -30,8 +30,8 @@ import (
 type Artifact struct {
 	Manifest *Manifest
 	dir      string
-	// fence confines its files, which may be links, and its layers in other folders.
-	fence *bucket.Fence
+	// allowlist confines its files, which may be links, and its layers in other folders.
+	allowlist *bucket.Allowlist
 	// temporary is the folder of a copy, which Close removes.
 	temporary string
 	tables    []*tableFile
@@ -43,13 +43,13 @@ type Artifact struct {
 // the checksums.
 func Open(dir string) (*Artifact, error) { return open(nil, dir, nil, false) }
 
-// open is Open within a fence, and shares the layers that another artifact has, unless that is nil. lazily is as in OpenLazily.
-func open(fence *bucket.Fence, dir string, other *Artifact, lazily bool) (a *Artifact, err error) {
-	m, err := readManifest(fence, dir)
+// open is Open within an allowlist, and shares the layers that another artifact has, unless that is nil. lazily is as in OpenLazily.
+func open(allowlist *bucket.Allowlist, dir string, other *Artifact, lazily bool) (a *Artifact, err error) {
+	m, err := readManifest(allowlist, dir)
 	if err != nil {
 		return nil, err
 	}
-	a = &Artifact{Manifest: m, dir: dir, fence: fence}
+	a = &Artifact{Manifest: m, dir: dir, allowlist: allowlist}
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("open artifact %s: %w", dir, err), a.Close())
@@ -60,12 +60,12 @@ func open(fence *bucket.Fence, dir string, other *Artifact, lazily bool) (a *Art
 	}
 	for i := 0; i < len(m.Tables) && err == nil && !m.Compact(); i++ {
 		layers, shared := m.Tables[i].unshared(other)
-		err = a.tables[i].openLayers(fence, dir, layers, shared, lazily)
+		err = a.tables[i].openLayers(allowlist, dir, layers, shared, lazily)
 	}
 	if err != nil {
 		return a, err
 	}
-	f, err := verify(fence, dir, m.Dense)
+	f, err := verify(allowlist, dir, m.Dense)
 	if err != nil {
 		return a, err
 	}
@@ -102,8 +102,8 @@ func (a *Artifact) makeTables() (err error) {
 }
 
 // verify opens a file and compares it with what the manifest says of it.
-func verify(fence *bucket.Fence, dir string, want File) (*os.File, error) {
-	f, err := fence.Open(filepath.Join(dir, want.Name))
+func verify(allowlist *bucket.Allowlist, dir string, want File) (*os.File, error) {
+	f, err := allowlist.Open(filepath.Join(dir, want.Name))
 	if err != nil {
 		return nil, err
 	}
@@ -213,11 +213,11 @@ type tableFile struct {
 }
 
 // open opens the file of a layer in a directory. With lazily, one that has an index is verified only as it is read.
-func (t *tableFile) open(fence *bucket.Fence, dir string, l Layer, lazily bool) (err error) {
+func (t *tableFile) open(allowlist *bucket.Allowlist, dir string, l Layer, lazily bool) (err error) {
 	if lazily = lazily && l.File.Index != (Index{}); lazily {
-		t.file, err = fence.Open(filepath.Join(dir, l.File.Name))
+		t.file, err = allowlist.Open(filepath.Join(dir, l.File.Name))
 	} else {
-		t.file, err = verify(fence, dir, l.File)
+		t.file, err = verify(allowlist, dir, l.File)
 	}
 	if err != nil {
 		return err

@@ -61,7 +61,7 @@ func storeFiles(ctx context.Context, b checkpoint.Bucket, dir string, files []Fi
 }
 
 func storeFile(ctx context.Context, b checkpoint.Bucket, dir, name string) (err error) {
-	from, err := scratch.FenceFor(ctx, dir).Open(filepath.Join(dir, name))
+	from, err := scratch.AllowlistFor(ctx, dir).Open(filepath.Join(dir, name))
 	if err != nil {
 		return err
 	}

@@ -75,10 +75,10 @@ func (a *Artifact) WithLayers(ctx context.Context, at int, layers []Layer, tempo
 		return scan()
 	}
 	dir := a.dir
-	fence := scratch.FenceFor(ctx, dir)
+	allowlist := scratch.AllowlistFor(ctx, dir)
 	if strings.Contains(dir, "://") {
 		dir = filepath.Join(temporary, NewestName) // no model has that name
-		fence = nil
+		allowlist = nil
 		if err := fetchLayers(ctx, a.dir, dir, layers); err != nil {
 			return err
 		}
@@ -91,7 +91,7 @@ func (a *Artifact) WithLayers(ctx context.Context, at int, layers []Layer, tempo
 	top := &tableFile{schema: empty.schema, precision: empty.precision}
 	a.tables[at] = top
 	defer func() { a.tables[at], err = empty, errors.Join(err, top.release()) }()
-	if err := top.openLayers(fence, dir, layers, below, true); err != nil {
+	if err := top.openLayers(allowlist, dir, layers, below, true); err != nil {
 		return err
 	}
 	return scan()

@@ -37,7 +37,7 @@ func Open(ctx context.Context, location string) (Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := scratch.FenceFor(ctx, l.Name()).Check(l, false); err != nil {
+	if err := scratch.AllowlistFor(ctx, l.Name()).Check(l, false); err != nil {
 		return nil, err
 	}
 	if l.Scheme == "file" {

@@ -37,7 +37,7 @@ func (d directory) writable(ctx context.Context, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return path, scratch.FenceFor(ctx, path).Check(bucket.Location{Scheme: "file", Path: filepath.Dir(path)}, true)
+	return path, scratch.AllowlistFor(ctx, path).Check(bucket.Location{Scheme: "file", Path: filepath.Dir(path)}, true)
 }
 
 // Intercept makes each call to a directory. A simulation replaces it, before any call, to delay calls or to let them fail.
@@ -103,7 +103,7 @@ func (d directory) Open(ctx context.Context, name string) (io.ReadCloser, error)
 	}
 	var f io.ReadCloser
 	err = Intercept(path, false, func() (err error) {
-		f, err = scratch.FenceFor(ctx, path).Open(path)
+		f, err = scratch.AllowlistFor(ctx, path).Open(path)
 		return err
 	})
 	if err != nil {
@@ -155,7 +155,7 @@ func (d directory) list(ctx context.Context, folder string, follow bool) (names 
 			}
 			name := path.Join(name, filepath.ToSlash(strings.TrimPrefix(p, strings.TrimSuffix(inside, string(filepath.Separator)))))
 			name = strings.TrimPrefix(name, "/")
-			if follow && e.Type() == fs.ModeSymlink && scratch.FenceFor(ctx, p).Check(bucket.Location{Scheme: "file", Path: p}, false) == nil {
+			if follow && e.Type() == fs.ModeSymlink && scratch.AllowlistFor(ctx, p).Check(bucket.Location{Scheme: "file", Path: p}, false) == nil {
 				if info, err := os.Stat(p); err == nil && info.IsDir() {
 					return walk(p, name)
 				}

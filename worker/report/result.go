@@ -307,7 +307,7 @@ func Read(ctx context.Context, location string) (*Result, error) {
 
 func readAll(ctx context.Context, location string) (text []byte, err error) {
 	if !bucket.IsURL(location) {
-		f, err := bucket.FenceOf(ctx).Open(location)
+		f, err := bucket.AllowlistOf(ctx).Open(location)
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-// Package scratch knows the folders into which a process fetches and exports models. They are its own, so no job's fence applies.
+// Package scratch knows the folders into which a process fetches and exports models. They are its own, so no job's allowlist applies.
 package scratch
 
 import (
@@ -10,12 +10,12 @@ import (
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
-// FenceFor returns the fence of a context, unless a path is in such a folder.
-func FenceFor(ctx context.Context, path string) *bucket.Fence {
+// AllowlistFor returns the allowlist of a context, unless a path is in such a folder.
+func AllowlistFor(ctx context.Context, path string) *bucket.Allowlist {
 	for _, own := range []string{"fathom-artifact-", "fathom-changes-", "fathom-model-"} {
 		if strings.HasPrefix(filepath.Clean(path), filepath.Join(os.TempDir(), own)) {
 			return nil
 		}
 	}
-	return bucket.FenceOf(ctx)
+	return bucket.AllowlistOf(ctx)
 }

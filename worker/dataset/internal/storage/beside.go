@@ -40,7 +40,7 @@ func (f *Files) Beside(ctx context.Context, of File, suffix string) (side Side, 
 	at := of.at
 	at.Path += suffix
 	side.Name = at.Name()
-	file, err := f.stat(of.fence.Around(ctx), at)
+	file, err := f.stat(of.allowlist.Around(ctx), at)
 	if err != nil || file == nil {
 		return side, err
 	}

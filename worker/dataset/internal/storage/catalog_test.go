@@ -123,7 +123,7 @@ func TestACommandKeepsAVersionThatItsCatalogNoLongerLists(t *testing.T) {
 	}
 }
 
-func TestAPinnedMetadataFileServesOnlyItsJobAndOnlyWithinItsFence(t *testing.T) {
+func TestAPinnedMetadataFileServesOnlyItsJobAndOnlyWithinItsAllowlist(t *testing.T) {
 	c := newCatalog(t, true)
 	job := begin(t, "", inCatalog)
 	other := t.TempDir()
@@ -136,9 +136,9 @@ func TestAPinnedMetadataFileServesOnlyItsJobAndOnlyWithinItsFence(t *testing.T) 
 	c.commit(t)
 	restart()
 	stranger := Pin(t.Context(), encoded)
-	fence := &bucket.Fence{Read: []string{"iceberg://own", c.dir}}
-	got := []string{look(fence.Around(stranger), t, "", inCatalog), look(stranger, t, "", inCatalog), look(job, t, "", inCatalog)}
+	allowlist := &bucket.Allowlist{Read: []string{"iceberg://own", c.dir}}
+	got := []string{look(allowlist.Around(stranger), t, "", inCatalog), look(stranger, t, "", inCatalog), look(job, t, "", inCatalog)}
 	if strings.Join(got, " ") != "expired 2.parquet 1.parquet" {
-		t.Errorf("the other job with and without a fence, and then the first job, find %q", got)
+		t.Errorf("the other job with and without an allowlist, and then the first job, find %q", got)
 	}
 }

@@ -28,7 +28,7 @@ func (f *Files) deleted(ctx context.Context, file *File) (*roaring.Bitmap, error
 	if !ok {
 		return nil, nil
 	}
-	ctx = file.fence.Around(ctx)
+	ctx = file.allowlist.Around(ctx)
 	if table := file.Table; table.iceberg != nil {
 		rows, err := table.deletes.Of(table.iceberg.Stored[file.inTable], f.icebergReader(ctx, table.locate))
 		if err != nil {

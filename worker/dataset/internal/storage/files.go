@@ -197,7 +197,7 @@ type local struct {
 func (l local) Size() int64 { return l.size }
 
 func openLocal(file *File) (Input, error) {
-	in, err := file.fence.Open(file.at.Path)
+	in, err := file.allowlist.Open(file.at.Path)
 	if err != nil {
 		return nil, fmt.Errorf("read data: %w", err)
 	}

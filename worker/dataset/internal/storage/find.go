@@ -46,8 +46,8 @@ type File struct {
 	modified    time.Time
 	// committed says that a log lists it. immutable says that it is never written again, so only its size is known.
 	committed, immutable bool
-	// fence is the one within which it was found.
-	fence *bucket.Fence
+	// allowlist is the one within which it was found.
+	allowlist *bucket.Allowlist
 	// inTable is its path below the folder of its table.
 	inTable string
 }
@@ -118,7 +118,7 @@ func (f *Files) find(ctx context.Context, r *request, all bool) ([]File, error) 
 	if err != nil {
 		return nil, &Fault{Msg: err.Error()}
 	}
-	if err := bucket.FenceOf(ctx).Check(at, false); err != nil {
+	if err := bucket.AllowlistOf(ctx).Check(at, false); err != nil {
 		return nil, faultOf(err)
 	}
 	var files []File

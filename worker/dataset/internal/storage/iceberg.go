@@ -78,8 +78,8 @@ func (f *Files) findIceberg(ctx context.Context, r *request, at bucket.Location,
 		if file.at, err = table.locate(stored.URI); err != nil {
 			return nil, &Fault{table.Name, "is an Iceberg table, and " + err.Error()}
 		}
-		file.fence = bucket.FenceOf(ctx)
-		if err := file.fence.Check(file.at, false); err != nil {
+		file.allowlist = bucket.AllowlistOf(ctx)
+		if err := file.allowlist.Check(file.at, false); err != nil {
 			return nil, faultOf(err)
 		}
 		files = append(files, file)
@@ -105,9 +105,9 @@ func (f *Files) icebergTable(ctx context.Context, at bucket.Location, c choice) 
 	if err != nil {
 		return nil, icebergFailure(err, at)
 	}
-	if fence := bucket.FenceOf(ctx); fence != nil { // another job may have loaded it
+	if allowlist := bucket.AllowlistOf(ctx); allowlist != nil { // another job may have loaded it
 		for _, read := range v.read {
-			if err := fence.Check(read, false); err != nil {
+			if err := allowlist.Check(read, false); err != nil {
 				return nil, faultOf(err)
 			}
 		}
@@ -269,7 +269,7 @@ func (f *Files) hintedMetadata(ctx context.Context, hint bucket.Location) (newes
 	return newest, nil
 }
 
-// icebergReader reads the files that a table names, within the fence of the context.
+// icebergReader reads the files that a table names, within the allowlist of the context.
 func (f *Files) icebergReader(ctx context.Context, locate func(uri string) (bucket.Location, error)) iceberg.Read {
 	return func(uri string, size int64, use func(io.ReaderAt, int64) error) error {
 		at, err := locate(uri)
@@ -279,7 +279,7 @@ func (f *Files) icebergReader(ctx context.Context, locate func(uri string) (buck
 		if size == 0 || at.Scheme == "file" {
 			return f.readAt(ctx, at, use)
 		}
-		if err := bucket.FenceOf(ctx).Check(at, false); err != nil {
+		if err := bucket.AllowlistOf(ctx).Check(at, false); err != nil {
 			return storageError{err}
 		}
 		return f.readRaw(ctx, File{Size: size, at: at, immutable: true}, use)

@@ -68,7 +68,7 @@ func TestIcebergTablesAreReadWhereTheyWereCopiedTo(t *testing.T) {
 	}
 }
 
-func TestCatalogsKeepTheirTokenAndTheFence(t *testing.T) {
+func TestCatalogsKeepTheirTokenAndTheAllowlist(t *testing.T) {
 	const token = "a-secret"
 	metadata := icebergFiles(t)["vectors/metadata/v2.metadata.json"]
 	catalog := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -91,7 +91,7 @@ func TestCatalogsKeepTheirTokenAndTheFence(t *testing.T) {
 		t.Setenv("FATHOM_CATALOG_"+name+"_WAREHOUSE", "w")
 		t.Setenv("FATHOM_CATALOG_"+name+"_TOKEN", value)
 	}
-	fence := &bucket.Fence{Read: []string{"iceberg://my-lake", "iceberg://old", "iceberg://unknown"}}
+	allowlist := &bucket.Allowlist{Read: []string{"iceberg://my-lake", "iceberg://old", "iceberg://unknown"}}
 	for name, want := range map[string]string{
 		"iceberg://my-lake/eu.shop.clicks": ".avro " + bucket.ErrOutside.Error(),
 		"iceberg://other/eu.shop.clicks":   "clicks " + bucket.ErrOutside.Error(),
@@ -101,7 +101,7 @@ func TestCatalogsKeepTheirTokenAndTheFence(t *testing.T) {
 		"iceberg://old/eu.shop.clicks":     "FATHOM_CATALOG_OLD_TOKEN",
 		"iceberg://unknown/eu.shop.clicks": "FATHOM_CATALOG_UNKNOWN_URI",
 	} {
-		_, err := newFiles(t, NewCache(t.TempDir(), 0)).Find(fence.Around(t.Context()), "", name, false)
+		_, err := newFiles(t, NewCache(t.TempDir(), 0)).Find(allowlist.Around(t.Context()), "", name, false)
 		if !errors.As(err, new(*Fault)) || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), token) {
 			t.Errorf("%s: %v, want %q", name, err, want)
 		}

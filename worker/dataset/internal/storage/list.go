@@ -20,7 +20,7 @@ import (
 // list returns the files in a folder and in its subfolders, with the hidden ones. The path is no pattern.
 func (w *walk) list(folder string) (found []match, err error) {
 	at := w.location(folder)
-	if errors.Is(w.fence.Check(at, false), bucket.ErrOutside) {
+	if errors.Is(w.allowlist.Check(at, false), bucket.ErrOutside) {
 		return nil, nil
 	}
 	if at.Scheme == "file" {
@@ -102,8 +102,8 @@ func (w *walk) listLocal(folder bucket.Location) (found []match, err error) {
 
 // stat returns the file at a location, or nil if there is none.
 func (f *Files) stat(ctx context.Context, at bucket.Location) (*File, error) {
-	fence := bucket.FenceOf(ctx)
-	if err := fence.Check(at, false); err != nil {
+	allowlist := bucket.AllowlistOf(ctx)
+	if err := allowlist.Check(at, false); err != nil {
 		return nil, faultOf(err)
 	}
 	if at.Scheme == "file" {
@@ -115,7 +115,7 @@ func (f *Files) stat(ctx context.Context, at bucket.Location) (*File, error) {
 			return nil, fmt.Errorf("read data: %w", err)
 		}
 		file := localFile(at, info)
-		file.fence = fence
+		file.allowlist = allowlist
 		return &file, nil
 	}
 	store, err := bucket.Connect(ctx, at, f.log)

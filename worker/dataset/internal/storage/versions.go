@@ -40,7 +40,7 @@ func (f *Files) expiredWith(ctx context.Context, file *File, what string, failur
 	replaced := table.past
 	if table.iceberg != nil {
 		newest := &table.newest
-		newest.Do(func() { newest.table, newest.err = f.icebergTable(file.fence.Around(ctx), table.at, choice{}) })
+		newest.Do(func() { newest.table, newest.err = f.icebergTable(file.allowlist.Around(ctx), table.at, choice{}) })
 		if bucket.Passing(newest.err, false) {
 			return newest.err
 		}

@@ -210,7 +210,7 @@ func TestAJobKeepsItsSnapshotOfAnIcebergTable(t *testing.T) {
 	}
 }
 
-func TestAVersionIsLoadedOnceAndStaysWithinEveryFence(t *testing.T) {
+func TestAVersionIsLoadedOnceAndStaysWithinEveryAllowlist(t *testing.T) {
 	const name = "metadata/v5.metadata.json"
 	root := t.TempDir()
 	if err := os.CopyFS(root, os.DirFS(icebergDir+"/vectors")); err != nil {
@@ -218,8 +218,8 @@ func TestAVersionIsLoadedOnceAndStaysWithinEveryFence(t *testing.T) {
 	}
 	held, job := Hold(t.Context()), begin(t, root, name)
 	want := look(held, t, root, name)
-	fence := &bucket.Fence{Read: []string{filepath.Join(root, name), filepath.Join(root, "data")}}
-	if got := look(fence.Around(job), t, root, name); !strings.Contains(got, ".avro "+bucket.ErrOutside.Error()) {
+	allowlist := &bucket.Allowlist{Read: []string{filepath.Join(root, name), filepath.Join(root, "data")}}
+	if got := look(allowlist.Around(job), t, root, name); !strings.Contains(got, ".avro "+bucket.ErrOutside.Error()) {
 		t.Errorf("a job that may not read the manifests gets %q", got)
 	}
 

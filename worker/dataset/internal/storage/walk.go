@@ -20,10 +20,10 @@ import (
 // returns every error but that something does not exist. marks.go then decides which of the files count.
 type walk struct {
 	*Files
-	ctx     context.Context
-	request *request
-	fence   *bucket.Fence
-	at      bucket.Location
+	ctx       context.Context
+	request   *request
+	allowlist *bucket.Allowlist
+	at        bucket.Location
 	// pattern has the elements of the name. With all, its wildcards match hidden names too.
 	pattern []string
 	all     bool
@@ -50,7 +50,7 @@ type match struct {
 
 // walk finds the files at a location.
 func (f *Files) walk(ctx context.Context, r *request, at bucket.Location, all bool) (*walk, error) {
-	w := &walk{Files: f, ctx: ctx, request: r, fence: bucket.FenceOf(ctx), at: at, all: all, hidden: map[string]bool{}}
+	w := &walk{Files: f, ctx: ctx, request: r, allowlist: bucket.AllowlistOf(ctx), at: at, all: all, hidden: map[string]bool{}}
 	w.streams = map[string]map[string]bool{}
 	if at.Scheme == "file" {
 		return w, w.overDisk()
@@ -119,7 +119,7 @@ func (w *walk) location(p string) bucket.Location {
 
 // add takes a file. Writers leave empty ones for parts without rows.
 func (w *walk) add(f File, inside string) {
-	f.fence = w.fence
+	f.allowlist = w.allowlist
 	f.Named = inside == "" && f.slashed() == strings.Join(w.pattern, "/")
 	if f.Size == 0 && !f.Named {
 		w.skipped = append(w.skipped, path.Base(f.slashed()))
@@ -160,7 +160,7 @@ func (w *walk) expand(p string, depth int) error {
 	if _, err := os.Lstat(p); absent(err) {
 		return nil
 	}
-	if errors.Is(w.fence.Check(w.location(p), false), bucket.ErrOutside) { // even its name may be secret
+	if errors.Is(w.allowlist.Check(w.location(p), false), bucket.ErrOutside) { // even its name may be secret
 		return &Fault{w.at.Path, "matches a file that " + bucket.ErrOutside.Error()}
 	}
 	if depth == len(w.pattern) {
@@ -199,7 +199,7 @@ const depthMax = 32
 // addLocal adds a file, or those of a folder. inside is its path below the folder that was named.
 func (w *walk) addLocal(p, inside string) error {
 	at := w.location(p)
-	if err := w.fence.Check(at, false); err != nil {
+	if err := w.allowlist.Check(at, false); err != nil {
 		return faultOf(err)
 	}
 	info, err := os.Stat(at.Path)

@@ -94,7 +94,7 @@ func (w *walk) writerIn(output string) (*Writer, error) {
 	w.mu.Lock()
 	writer, known := w.writers[at.Name()]
 	w.mu.Unlock()
-	if known || errors.Is(w.fence.Check(at, false), bucket.ErrOutside) {
+	if known || errors.Is(w.allowlist.Check(at, false), bucket.ErrOutside) {
 		return writer, nil
 	}
 	changed, err := w.lastChange(at)

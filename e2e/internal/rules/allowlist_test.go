@@ -6,13 +6,13 @@ import (
 	"testing"
 )
 
-// unfenced has the packages and files that open files without a fence, and why no submitter chooses their paths.
-var unfenced = map[string]string{
+// unconfined has the packages and files that open files without an allowlist, and why no submitter chooses their paths.
+var unconfined = map[string]string{
 	"ps":                                        "a server's own data directory",
 	"ps/replica":                                "the same",
 	"ps/internal/machine":                       "the kernel's files",
 	"ps/newfile":                                "it only creates files, in folders that its callers have checked",
-	"ps/bucket/fence.go":                        "the fence itself",
+	"ps/bucket/allowlist.go":                    "the allowlist itself",
 	"ps/internal/durable":                       "a folder is opened to sync it",
 	"ps/checkpoint/lock.go":                     "the folder has been checked, and no link is followed",
 	"ps/artifact/write.go":                      "a folder is opened to sync it",
@@ -36,9 +36,9 @@ var unfenced = map[string]string{
 	"worker/scoring/internal/mapped":             "the same",
 }
 
-// TestJobsOpenFilesThroughTheirFence fails when the processes of a cluster get a new way to open a file that a submitter's fence does
-// not see. A path that has forgotten to take the fence along fails TestColleaguesShareACluster.
-func TestJobsOpenFilesThroughTheirFence(t *testing.T) {
+// TestJobsOpenFilesThroughTheirAllowlist fails when the processes of a cluster get a new way to open a file that a submitter's allowlist does
+// not see. A path that has forgotten to take the allowlist along fails TestColleaguesShareACluster.
+func TestJobsOpenFilesThroughTheirAllowlist(t *testing.T) {
 	wanted := map[string][]string{
 		"os":                   {"Open", "OpenFile", "ReadFile", "DirFS", "OpenRoot", "OpenInRoot"},
 		module + "ps/artifact": {"Open", "ReadManifest"},
@@ -52,13 +52,13 @@ func TestJobsOpenFilesThroughTheirFence(t *testing.T) {
 			for _, use := range selectors(t, filepath.Join(p.Dir, name), wanted) {
 				needed[p.name()] = true
 				needed[p.name()+"/"+name] = true
-				if unfenced[p.name()] == "" && unfenced[p.name()+"/"+name] == "" {
-					t.Errorf("%s: %s passes no fence: use bucket.FenceOf(ctx).Open, or a function that takes the context", use.at, use.name)
+				if unconfined[p.name()] == "" && unconfined[p.name()+"/"+name] == "" {
+					t.Errorf("%s: %s passes no allowlist: use bucket.AllowlistOf(ctx).Open, or a function that takes the context", use.at, use.name)
 				}
 			}
 		}
 	}
-	for place := range unfenced {
+	for place := range unconfined {
 		if !needed[place] {
 			t.Errorf("%s opens no file any more: take it off the list", place)
 		}

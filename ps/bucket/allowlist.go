@@ -12,57 +12,59 @@ import (
 	"strings"
 )
 
-// ErrOutside is the error of a location beyond a Fence.
+// ErrOutside is the error for a location that an Allowlist does not cover.
 var ErrOutside = errors.New("is outside of the places that this job may use")
 
-// Fence confines a job to some folders and URLs. A nil Fence allows everything.
-type Fence struct {
+// Allowlist has the folders and URLs that a submitter's job may use, so that it cannot reach the files of others with the
+// cluster's own rights. A nil Allowlist allows everything.
+type Allowlist struct {
 	// Read may only be read. Write may be read and written.
 	Read, Write []string
 }
 
-type fenceKey struct{}
+type allowlistKey struct{}
 
-// Confine returns a context under which data, checkpoints and models are reached only within some places, unless there are none.
+// Confine returns a context under which data, checkpoints and models are reached only within the listed folders and URLs.
+// An empty list confines nothing.
 func Confine(ctx context.Context, places interface {
 	GetRead() []string
 	GetWrite() []string
 }) context.Context {
-	f := &Fence{Read: places.GetRead(), Write: places.GetWrite()}
-	if len(f.Read)+len(f.Write) == 0 {
+	a := &Allowlist{Read: places.GetRead(), Write: places.GetWrite()}
+	if len(a.Read)+len(a.Write) == 0 {
 		return ctx
 	}
-	return f.Around(ctx)
+	return a.Around(ctx)
 }
 
-// Around returns a context with the fence.
-func (f *Fence) Around(ctx context.Context) context.Context {
-	return context.WithValue(ctx, fenceKey{}, f)
+// Around returns a context that carries the allowlist.
+func (a *Allowlist) Around(ctx context.Context) context.Context {
+	return context.WithValue(ctx, allowlistKey{}, a)
 }
 
-// FenceOf returns the fence of a context, or nil.
-func FenceOf(ctx context.Context) *Fence {
-	f, _ := ctx.Value(fenceKey{}).(*Fence)
-	return f
+// AllowlistOf returns the allowlist of a context, or nil.
+func AllowlistOf(ctx context.Context) *Allowlist {
+	a, _ := ctx.Value(allowlistKey{}).(*Allowlist)
+	return a
 }
 
 // Check fails unless a location may be read, or written. The error does not tell where a link leads.
-func (f *Fence) Check(l Location, write bool) error {
-	if f == nil {
-		noteUnfenced(l)
+func (a *Allowlist) Check(l Location, write bool) error {
+	if a == nil {
+		noteUnconfined(l)
 		return nil
 	}
-	_, _, err := f.find(l, write)
+	_, _, err := a.find(l, write)
 	return err
 }
 
-// Open is os.Open within the fence. No link leads out, even if it is made during the call.
-func (f *Fence) Open(path string) (*os.File, error) {
-	if f == nil {
-		noteUnfenced(Location{Scheme: "file", Path: path})
+// Open is os.Open for a path that may be read. No symbolic link leads out of the listed folders, even if it is made during the call.
+func (a *Allowlist) Open(path string) (*os.File, error) {
+	if a == nil {
+		noteUnconfined(Location{Scheme: "file", Path: path})
 		return os.Open(path)
 	}
-	place, below, err := f.find(Location{Scheme: "file", Path: path}, false)
+	place, below, err := a.find(Location{Scheme: "file", Path: path}, false)
 	if err != nil {
 		return nil, err
 	}
@@ -72,18 +74,18 @@ func (f *Fence) Open(path string) (*os.File, error) {
 	return os.OpenInRoot(place, below)
 }
 
-// noteUnfenced lets an operator, and a test, see that a cluster of submitters has no such access to their places.
-func noteUnfenced(l Location) {
+// noteUnconfined lets an operator, and a test, check in the debug log that no submitter's file is opened without an allowlist.
+func noteUnconfined(l Location) {
 	if slog.Default().Enabled(context.Background(), slog.LevelDebug) {
-		slog.Debug("a file is reached without a fence", "location", l.Name())
+		slog.Debug("a file is reached without an allowlist", "location", l.Name())
 	}
 }
 
-// find returns the real path of the place that has a location, and the path from there.
-func (f *Fence) find(l Location, write bool) (place, below string, err error) {
-	places := f.Write
+// find returns the real path of the listed folder or URL that contains a location, and the location's path below it.
+func (a *Allowlist) find(l Location, write bool) (place, below string, err error) {
+	places := a.Write
 	if !write {
-		places = slices.Concat(f.Read, f.Write)
+		places = slices.Concat(a.Read, a.Write)
 	}
 	path, err := l.realPath()
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestNothingLeadsOutOfAFence(t *testing.T) {
+func TestNothingLeadsOutOfAnAllowlist(t *testing.T) {
 	dir := t.TempDir()
 	err := errors.Join(os.Mkdir(dir+"/volume", 0o700), os.Mkdir(dir+"/hidden", 0o700),
 		os.WriteFile(dir+"/volume/a.csv", nil, 0o600), os.WriteFile(dir+"/hidden/b.csv", nil, 0o600),
@@ -17,7 +17,7 @@ func TestNothingLeadsOutOfAFence(t *testing.T) {
 		t.Fatal(err)
 	}
 	const settings = "?region=eu&use_path_style=true"
-	f := &Fence{Read: []string{dir + "/data", "s3://logs/team/" + settings}, Write: []string{dir + "/models", "gs://models"}}
+	f := &Allowlist{Read: []string{dir + "/data", "s3://logs/team/" + settings}, Write: []string{dir + "/models", "gs://models"}}
 	for location, want := range map[string]string{
 		dir + "/data/a.csv":                             "read",
 		dir + "/data/in":                                "read",
