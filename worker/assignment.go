@@ -190,12 +190,12 @@ func (s *assignment) inspect(ctx context.Context, spec *job.Job) error {
 			return err
 		}
 	}
-	a.reportData(nil) // only workers without a report get a share of the marks
+	a.reportData(nil) // only workers without a report get a share of the fingerprints
 	r := describe(s.data.Set, spec)
 	r.Difference = s.data.difference
 	if s.data.events != nil {
 		s.data.describeEvents(r, spec.Spec.Data)
-	} else if err := s.describeMarks(ctx, r, spec); err != nil {
+	} else if err := s.describeFingerprints(ctx, r, spec); err != nil {
 		return err
 	}
 	if err := s.data.describeTimes(ctx, r, spec); err != nil {

@@ -8,9 +8,9 @@ import (
 
 // Data.Learned has two kinds of entry, because each misses what the other finds.
 //
-// A mark (worker/dataset/marks.go) is a checksum of 32 consecutive records of a final stage. A match is certain, so it may change
-// a training: the split is then Seen, and neither scored nor used to stop. The marks of several final stages are kept side by side,
-// so yesterday's stay as sharp as they were. But a mark is lost when the records are reordered or mixed with others.
+// A fingerprint (worker/dataset/fingerprints.go) is a checksum of 32 consecutive records of a final stage. A match is certain, so it may change
+// a training: the split is then Seen, and neither scored nor used to stop. The fingerprints of several final stages are kept side by side,
+// so yesterday's stay as sharp as they were. But a fingerprint is lost when the records are reordered or mixed with others.
 //
 // A sample (worker/dataset/learned.go) has single records of all training data, and finds them in any order. But all earlier models
 // share one sample, in which a day soon has no record left, and records can match by chance. So it only gives a warning,
@@ -22,15 +22,15 @@ const learnedMax = 96
 // HavingLearned returns the job with the checksums of its own records in front of the inherited ones.
 func (j *Job) HavingLearned(own []string) *Job {
 	s := j.apart()
-	inherited := slices.DeleteFunc(slices.Clone(s.Spec.Data.Learned), func(mark string) bool {
-		return slices.Contains(own, mark) || isSample(mark) // the own samples include the inherited ones
+	inherited := slices.DeleteFunc(slices.Clone(s.Spec.Data.Learned), func(fingerprint string) bool {
+		return slices.Contains(own, fingerprint) || isSample(fingerprint) // the own samples include the inherited ones
 	})
 	all := slices.Concat(own, inherited)
 	s.Spec.Data.Learned = all[:min(len(all), learnedMax)]
 	return s
 }
 
-// isSample tells the samples in Data.Learned from the marks. A sample begins with its part of the data, as in "train:".
+// isSample tells the samples in Data.Learned from the fingerprints. A sample begins with its part of the data, as in "train:".
 func isSample(entry string) bool { return strings.Contains(entry, ":") }
 
 // sampledRecords estimates how many different records the samples were drawn from. A sample has two bytes and then six for each

@@ -93,8 +93,8 @@ type Data struct {
 	LabelDelay *LabelDelay `json:"label_delay,omitempty"`
 	// LabelShift adjusts the records from before a lasting change.
 	LabelShift *LabelShift `json:"label_shift,omitempty"`
-	// Learned has marks and samples (see learned.go) of the records that the earlier models have trained on, and in the job of
-	// a trained model also those of its own. Seen names the held-out splits in which the workers have found a mark, or no record.
+	// Learned has fingerprints and samples (see learned.go) of the records that the earlier models have trained on, and in the job of
+	// a trained model also those of its own. Seen names the held-out splits in which the workers have found a fingerprint, or no record.
 	Learned []string `json:"learned,omitempty"`
 	Seen    []string `json:"seen,omitempty"`
 	// Identity decides the split and the fold of a record.

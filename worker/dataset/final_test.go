@@ -27,18 +27,18 @@ func timed(t *testing.T, first, last int, d job.Data) *Set {
 	return s
 }
 
-func TestMarksFindRecordsThatHaveMoved(t *testing.T) {
+func TestFingerprintsFindRecordsThatHaveMoved(t *testing.T) {
 	validation := func(first, last int, from string) *Split {
 		split, _ := timed(t, first, last, job.Data{Holdout: &job.Holdout{Column: "time", ValidFrom: from}}).Split("valid")
 		return split
 	}
-	marks, err := validation(0, 5000, "4000").PartOfMarks(t.Context(), 0, 1)
+	fingerprints, err := validation(0, 5000, "4000").Fingerprints(t.Context(), 0, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for from, want := range map[string]bool{"4000": true, "4777": true, "5000": false} {
-		if found, err := validation(1234, 7000, from).FindMarksInPart(t.Context(), marks, 0, 1); err != nil || len(found) > 0 != want {
-			t.Errorf("the records from %s on have the marks %v: %v", from, found, err)
+		if found, err := validation(1234, 7000, from).FindFingerprints(t.Context(), fingerprints, 0, 1); err != nil || len(found) > 0 != want {
+			t.Errorf("the records from %s on have the fingerprints %v: %v", from, found, err)
 		}
 	}
 }

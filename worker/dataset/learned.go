@@ -91,7 +91,7 @@ func samplesIn(learned []string) (all []recordSample) {
 		_, text, _ := strings.Cut(entry, ":")
 		b, err := base64.RawURLEncoding.DecodeString(text)
 		if err != nil || len(b)%recordBytes != 2 || b[0] > identityBits {
-			continue // it is a mark
+			continue // it is a fingerprint
 		}
 		r := recordSample{Level: int(b[0]), Twins: b[1], Outcomes: map[shard.Key]uint8{}}
 		for stored := range slices.Chunk(b[2:], recordBytes) {

@@ -11,38 +11,38 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// marks are checksums of held-out records: see job.Data.Learned.
-type marks struct {
-	// Found has, by split, those that an earlier model has trained on.
+// fingerprints are checksums of held-out records: see job.Data.Learned.
+type fingerprints struct {
+	// Found has, by split, the fingerprints of records that an earlier model has trained on.
 	Found map[string][]string
-	// Own has, by split, those that this job's final stage will train on.
+	// Own has, by split, the fingerprints of records that this job's final stage will train on.
 	Own map[string][]string
 }
 
-func noMarks() marks { return marks{map[string][]string{}, map[string][]string{}} }
+func noFingerprints() fingerprints { return fingerprints{map[string][]string{}, map[string][]string{}} }
 
-// markPass is the round in which the workers divide the reading of the marks. They depend on the fitted features, so it
+// fingerprintPass is the round in which the workers divide the reading of the fingerprints. They depend on the fitted features, so it
 // follows the first pass.
-type markPass struct {
+type fingerprintPass struct {
 	data *dataset.Set
 	job  *job.Job
 }
 
-// markPiece is one of so many equal parts of that work.
-type markPiece struct{ Part, Parts int }
+// fingerprintPiece is one worker's share of a fingerprintPass.
+type fingerprintPiece struct{ Part, Parts int }
 
-func (p markPass) read(ctx context.Context, piece markPiece) (m marks, err error) {
-	m = noMarks()
+func (p fingerprintPass) read(ctx context.Context, piece fingerprintPiece) (m fingerprints, err error) {
+	m = noFingerprints()
 	for _, name := range []string{"valid", "test"} {
 		split, ok := p.data.Split(name)
 		if !ok {
 			continue
 		}
-		if m.Found[name], err = split.FindMarksInPart(ctx, p.job.Spec.Data.Learned, piece.Part, piece.Parts); err != nil {
+		if m.Found[name], err = split.FindFingerprints(ctx, p.job.Spec.Data.Learned, piece.Part, piece.Parts); err != nil {
 			return m, err
 		}
 		if slices.Contains(p.job.FinalSplits(), name) {
-			if m.Own[name], err = split.PartOfMarks(ctx, piece.Part, piece.Parts); err != nil {
+			if m.Own[name], err = split.Fingerprints(ctx, piece.Part, piece.Parts); err != nil {
 				return m, err
 			}
 		}
@@ -51,8 +51,8 @@ func (p markPass) read(ctx context.Context, piece markPiece) (m marks, err error
 }
 
 // Piece implements rounds.
-func (p markPass) Piece(ctx context.Context, work []byte) (found []byte, failed bool, err error) {
-	var piece markPiece
+func (p fingerprintPass) Piece(ctx context.Context, work []byte) (found []byte, failed bool, err error) {
+	var piece fingerprintPiece
 	if err := json.Unmarshal(work, &piece); err != nil {
 		return nil, false, err
 	}
@@ -64,18 +64,18 @@ func (p markPass) Piece(ctx context.Context, work []byte) (found []byte, failed 
 	return found, false, err
 }
 
-// Merge implements rounds. The index has the marks of all pieces.
-func (p markPass) Merge(_ context.Context, _ []byte, results [][]byte, workers int) (next dataset.Round, err error) {
+// Merge implements rounds. The index has the fingerprints of all pieces.
+func (p fingerprintPass) Merge(_ context.Context, _ []byte, results [][]byte, workers int) (next dataset.Round, err error) {
 	if len(results) == 0 {
 		next.Pieces = make([][]byte, max(1, workers))
 		for i := 0; i < len(next.Pieces) && err == nil; i++ {
-			next.Pieces[i], err = json.Marshal(markPiece{i, len(next.Pieces)})
+			next.Pieces[i], err = json.Marshal(fingerprintPiece{i, len(next.Pieces)})
 		}
 		return next, err
 	}
-	all := noMarks()
+	all := noFingerprints()
 	for _, text := range results {
-		var some marks
+		var some fingerprints
 		if err := json.Unmarshal(text, &some); err != nil {
 			return next, err
 		}
@@ -88,22 +88,22 @@ func (p markPass) Merge(_ context.Context, _ []byte, results [][]byte, workers i
 	return next, err
 }
 
-// readMarks returns those of a job. If the workers have divided the first pass, they divide this too.
-func (s *assignment) readMarks(ctx context.Context, j *job.Job) (m marks, err error) {
-	pass := markPass{s.data.Set, j}
+// readFingerprints returns the fingerprints of a job's held-out splits. If the workers have divided the first pass, they divide this too.
+func (s *assignment) readFingerprints(ctx context.Context, j *job.Job) (m fingerprints, err error) {
+	pass := fingerprintPass{s.data.Set, j}
 	if !s.data.shared || len(j.FinalSplits())+len(j.Spec.Data.Learned) == 0 {
-		return pass.read(ctx, markPiece{0, 1})
+		return pass.read(ctx, fingerprintPiece{0, 1})
 	}
-	text, err := s.agent.takePart(ctx, s.order.GetJob(), "", "marks of "+s.data.Digest(), pass)
+	text, err := s.agent.takePart(ctx, s.order.GetJob(), "", "fingerprints of "+s.data.Digest(), pass)
 	if err == nil {
 		err = json.Unmarshal(text, &m)
 	}
 	return m, err
 }
 
-// describeMarks adds to a report which held-out splits an earlier model has trained on or this one will, and how a later job can tell the same.
-func (s *assignment) describeMarks(ctx context.Context, r *proto.DataReport, j *job.Job) error {
-	m, err := s.readMarks(ctx, j)
+// describeFingerprints adds to a report which held-out splits an earlier model has trained on or this one will, and how a later job can tell the same.
+func (s *assignment) describeFingerprints(ctx context.Context, r *proto.DataReport, j *job.Job) error {
+	m, err := s.readFingerprints(ctx, j)
 	if err != nil {
 		return err
 	}

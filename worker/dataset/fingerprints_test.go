@@ -17,9 +17,9 @@ func TestHeldOutRecordsAreDecodedSparingly(t *testing.T) {
 	d := filesOf(t, "csv", map[string]string{"train.csv": text})
 	d.Holdout = &job.Holdout{Valid: 0.1, Test: 0.1}
 	alone := open(t, d)
-	want, err := alone.splits["valid"].PartOfMarks(t.Context(), 0, 1)
-	if err != nil || len(want) != marksEach {
-		t.Fatalf("the marks are %v: %v", want, err)
+	want, err := alone.splits["valid"].Fingerprints(t.Context(), 0, 1)
+	if err != nil || len(want) != fingerprintsEach {
+		t.Fatalf("the fingerprints are %v: %v", want, err)
 	}
 	for _, threads := range []int{1, 3, 12, 16, 64} {
 		t.Run(fmt.Sprintf("%d threads", threads), func(t *testing.T) {
@@ -50,7 +50,7 @@ func checkFirstReadOfFinalStage(t *testing.T, d job.Data, units int64) {
 	}
 }
 
-// checkSparingDecoding reads the marks, the held-out splits and the final stage of a shared set.
+// checkSparingDecoding reads the fingerprints, the held-out splits and the final stage of a shared set.
 func checkSparingDecoding(t *testing.T, d job.Data, alone *Set, want []string, units int64) {
 	const parts = 4
 	s, err := openShared(t, d, 2)
@@ -59,23 +59,23 @@ func checkSparingDecoding(t *testing.T, d job.Data, alone *Set, want []string, u
 	}
 	defer s.Close()
 	valid := s.splits["valid"]
-	var marks, found []string
+	var fingerprints, found []string
 	for part := range parts {
-		some, err := valid.PartOfMarks(t.Context(), part, parts)
-		if decoded := s.cache.misses.Load(); err != nil || decoded > int64(len(marks)+2*len(some)) {
-			t.Errorf("%d units are decoded after part %d of the marks: %v", decoded, part, err)
+		some, err := valid.Fingerprints(t.Context(), part, parts)
+		if decoded := s.cache.misses.Load(); err != nil || decoded > int64(len(fingerprints)+2*len(some)) {
+			t.Errorf("%d units are decoded after part %d of the fingerprints: %v", decoded, part, err)
 		}
-		marks = append(marks, some...)
+		fingerprints = append(fingerprints, some...)
 	}
 	for part := range parts {
-		some, err := valid.FindMarksInPart(t.Context(), want, part, parts)
+		some, err := valid.FindFingerprints(t.Context(), want, part, parts)
 		if err != nil {
 			t.Fatal(err)
 		}
 		found = append(found, some...)
 	}
-	if !slices.Equal(marks, want) || !slices.Equal(found, want) {
-		t.Errorf("the parts have the marks %v and find %v, want %v", marks, found, want)
+	if !slices.Equal(fingerprints, want) || !slices.Equal(found, want) {
+		t.Errorf("the parts have the fingerprints %v and find %v, want %v", fingerprints, found, want)
 	}
 	if !same(all(t, alone, "test"), all(t, s, "test")) {
 		t.Error("the test records differ")
