@@ -17,7 +17,7 @@ type merge struct {
 	// These are the memory of what next returns.
 	keys   []shard.Key
 	counts []uint32
-	marks  []uint64
+	mask   []uint64
 	sums   []float32
 	have   []int
 	// first and grads are the lanes that have a key and their gradients; spare is room
@@ -57,13 +57,13 @@ func (h *head) load() bool {
 // left is the number of rows from the place to the end of the section.
 func (h *head) left() int { return len(h.of.Keys) - h.at }
 
-// marked returns 1 if the row so far ahead has its gradient in the section, and else 0.
-func (h *head) marked(ahead int) uint64 {
-	if h.of.Marks == nil {
+// present returns 1 if the row so far ahead has its gradient in the section, and else 0.
+func (h *head) present(ahead int) uint64 {
+	if h.of.Mask == nil {
 		return 1
 	}
 	i := uint(h.at + ahead)
-	return h.of.Marks[i/64] >> (i % 64) & 1
+	return h.of.Mask[i/64] >> (i % 64) & 1
 }
 
 // take moves behind some rows, and returns their gradients, which are so many floats.
@@ -104,7 +104,7 @@ func (g *merge) start(id uint16, pushes *summands) (rows int) {
 
 // asPushed returns up to so many rows without a copy, if there is only one push and that has all their gradients.
 func (g *merge) asPushed(most, width int) (rows wire.RowSection, ok bool) {
-	if len(g.heads) != 1 || g.heads[0].of.Marks != nil {
+	if len(g.heads) != 1 || g.heads[0].of.Mask != nil {
 		return rows, false
 	}
 	h := &g.heads[0]
@@ -120,7 +120,7 @@ func (g *merge) next(most, width int) wire.RowSection {
 	g.keys = slices.Grow(g.keys[:0], most)
 	g.counts = slices.Grow(g.counts[:0], most)
 	g.sums = slices.Grow(g.sums[:0], most*width)
-	g.marks = append(g.marks[:0], make([]uint64, (most+63)/64)...)
+	g.mask = append(g.mask[:0], make([]uint64, (most+63)/64)...)
 	g.zeros = append(g.zeros[:0], make([]float32, width)...)
 	for len(g.keys) < most && len(g.heads) > 1 {
 		g.addLeast(width)
@@ -128,22 +128,22 @@ func (g *merge) next(most, width int) wire.RowSection {
 	for len(g.keys) < most && len(g.heads) == 1 {
 		g.copyRows(min(most-len(g.keys), g.heads[0].left()), width)
 	}
-	return wire.RowSection{Width: width, Keys: g.keys, Counts: g.counts, Marks: g.marks, Grads: g.sums}
+	return wire.RowSection{Width: width, Keys: g.keys, Counts: g.counts, Mask: g.mask, Grads: g.sums}
 }
 
 // copyRows appends rows of the only push that has some left.
 func (g *merge) copyRows(n, width int) {
 	h := &g.heads[0]
-	marked := 0
+	present := 0
 	for i := range n {
-		bit := h.marked(i)
+		bit := h.present(i)
 		at := uint(len(g.keys) + i)
-		g.marks[at/64] |= bit << (at % 64)
-		marked += int(bit)
+		g.mask[at/64] |= bit << (at % 64)
+		present += int(bit)
 	}
 	g.keys = append(g.keys, h.of.Keys[h.at:][:n]...)
 	g.counts = append(g.counts, h.of.Counts[h.at:][:n]...)
-	g.sums = append(g.sums, h.take(n, marked*width)...)
+	g.sums = append(g.sums, h.take(n, present*width)...)
 	g.reload()
 }
 
@@ -157,7 +157,7 @@ func (g *merge) addLeast(width int) {
 	g.first = g.first[:0]
 	g.grads = g.grads[:0]
 	var count uint32
-	var marked uint64
+	var present uint64
 	ended := false
 	for i := range heads {
 		h := &heads[i]
@@ -165,17 +165,17 @@ func (g *merge) addLeast(width int) {
 			continue
 		}
 		count += h.of.Counts[h.at]
-		bit := h.marked(0)
-		marked |= bit
+		bit := h.present(0)
+		present |= bit
 		g.first = append(g.first, h.lane.first)
 		g.grads = append(g.grads, h.take(1, int(bit)*width))
 		ended = ended || h.left() == 0
 	}
 	at := uint(len(g.keys))
-	g.marks[at/64] |= marked << (at % 64)
+	g.mask[at/64] |= present << (at % 64)
 	g.keys = append(g.keys, least)
 	g.counts = append(g.counts, count)
-	if marked != 0 {
+	if present != 0 {
 		g.appendSum(width)
 	}
 	if ended {

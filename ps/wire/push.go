@@ -59,8 +59,8 @@ type RowSection struct {
 	Keys   []shard.Key // strictly ascending
 	Counts []uint32    // occurrences of each key in the lanes
 	Grads  []float32   // [len(Keys), Width]
-	// Marks is nil, or has a bit for each key. Grads then has only the gradients of the marked keys, and the others are zero.
-	Marks []uint64
+	// Mask is nil, or has one bit for each key. Grads then has only the gradients of the keys whose bit is set, and the others are zero.
+	Mask []uint64
 }
 
 // DenseSection holds gradients of a part of one dense tensor.
@@ -94,7 +94,7 @@ type Push struct {
 	Chunk, Chunks uint16
 	Rows          []RowSection   // ascending by Table, at most one of each
 	Dense         []DenseSection // ascending by ID, at most one of each
-	// Compact is set by the caller of ParsePush. Sparse rows then keep their Marks, and need no memory for their zeros.
+	// Compact is set by the caller of ParsePush. Sparse rows then keep their Mask, and need no memory for their zeros.
 	Compact bool
 
 	scratch  []uint64
@@ -199,15 +199,15 @@ func (p *Push) rowFloats() (n int) {
 	return n
 }
 
-// rows parses the data of n rows, of which so many are marked as having a gradient, and returns what is behind them.
-func (p *Push) rows(b []byte, table uint16, width, n, marked int, bf16 bool) ([]byte, error) {
-	floats := marked * width
+// rows parses the data of n rows, and returns the bytes behind them. present counts the rows that have a gradient.
+func (p *Push) rows(b []byte, table uint16, width, n, present int, bf16 bool) ([]byte, error) {
+	floats := present * width
 	if bf16 {
 		floats = kernel.BF16Words(floats)
 	}
-	marks := 8*n + pad8(4*n)
-	grads := marks
-	if marked < n {
+	mask := 8*n + pad8(4*n)
+	grads := mask
+	if present < n {
 		grads += pad8((n + 7) / 8)
 	}
 	size := grads + pad8(4*floats)
@@ -228,18 +228,18 @@ func (p *Push) rows(b []byte, table uint16, width, n, marked int, bf16 bool) ([]
 	}
 	s.Counts = viewCounts(b[8*n:], n)
 	s.Grads = viewFloats(b[grads:], floats)
-	if marked < n {
-		s.Marks = viewMarks(b[marks:], (n+63)/64)
-		if err := checkMarks(s.Marks, n, marked); err != nil {
+	if present < n {
+		s.Mask = viewMask(b[mask:], (n+63)/64)
+		if err := checkMask(s.Mask, n, present); err != nil {
 			return nil, err
 		}
 	}
-	spread := marked < n && !p.Compact
+	spread := present < n && !p.Compact
 	switch {
 	case spread:
-		s.Grads = p.copyOf(s.Grads, n*width)[:marked*width]
+		s.Grads = p.copyOf(s.Grads, n*width)[:present*width]
 	case bf16:
-		s.Grads = p.copyOf(s.Grads, marked*width)
+		s.Grads = p.copyOf(s.Grads, present*width)
 	}
 	if bf16 {
 		kernel.UnpackBF16(s.Grads)

@@ -24,8 +24,8 @@ func (s *RowSection) Gradients() iter.Seq2[int, []float32] {
 		grads := s.Grads
 		for word := 0; len(grads) > 0; word++ {
 			set := ^uint64(0)
-			if s.Marks != nil {
-				set = s.Marks[word]
+			if s.Mask != nil {
+				set = s.Mask[word]
 			}
 			for ; set != 0 && len(grads) > 0; set &= set - 1 {
 				if !yield(64*word+bits.TrailingZeros64(set), grads[:s.Width]) {
@@ -37,28 +37,28 @@ func (s *RowSection) Gradients() iter.Seq2[int, []float32] {
 	}
 }
 
-// Spread gives every key its gradient, and drops the marks. It works in place, so Grads must have the capacity for that.
+// Spread gives every key its gradient, and drops the mask. It works in place, so Grads must have the capacity for that.
 func (s *RowSection) Spread() {
 	width := s.Width
-	marked := len(s.Grads) / width
+	present := len(s.Grads) / width
 	grads := s.Grads[:len(s.Keys)*width]
-	for end := len(s.Keys); marked < end; {
+	for end := len(s.Keys); present < end; {
 		// The rows before end are a run with gradients, and then a run without.
-		zeros := runBefore(s.Marks, end, 0)
-		first := runBefore(s.Marks, zeros, 1)
-		marked -= zeros - first
-		copy(grads[first*width:zeros*width], grads[marked*width:])
+		zeros := runBefore(s.Mask, end, 0)
+		first := runBefore(s.Mask, zeros, 1)
+		present -= zeros - first
+		copy(grads[first*width:zeros*width], grads[present*width:])
 		clear(grads[zeros*width : end*width])
 		end = first
 	}
 	s.Grads = grads
-	s.Marks = nil
+	s.Mask = nil
 }
 
 // runBefore returns where the run of equal bits begins that ends before a place.
-func runBefore(marks []uint64, end int, bit uint64) int {
+func runBefore(mask []uint64, end int, bit uint64) int {
 	for end > 0 {
-		others := (marks[(end-1)/64] ^ -bit) << (-end & 63)
+		others := (mask[(end-1)/64] ^ -bit) << (-end & 63)
 		if others != 0 {
 			return end - bits.LeadingZeros64(others)
 		}
@@ -67,13 +67,13 @@ func runBefore(marks []uint64, end int, bit uint64) int {
 	return 0
 }
 
-// checkMarks compares the marks of n keys with the number of their gradients. Bits behind the last key mean nothing.
-func checkMarks(marks []uint64, n, marked int) error {
-	for i, word := range marks {
-		marked -= bits.OnesCount64(word << max(0, 64*(i+1)-n))
+// checkMask compares the mask of n keys with the number of their gradients. Bits behind the last key mean nothing.
+func checkMask(mask []uint64, n, present int) error {
+	for i, word := range mask {
+		present -= bits.OnesCount64(word << max(0, 64*(i+1)-n))
 	}
-	if marked != 0 {
-		return fmt.Errorf("the marks of the rows differ from their number of gradients by %d", marked)
+	if present != 0 {
+		return fmt.Errorf("the mask of the rows differs from their number of gradients by %d", present)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func isZero(v []float32) bool {
 
 // rowScratch is the memory in which the gradients of a section get the form of its command.
 type rowScratch struct {
-	marks         []uint64
+	mask          []uint64
 	rounded, kept []float32
 }
 
@@ -108,12 +108,12 @@ func (r *rowScratch) round(grads []float32) []float32 {
 // withoutZeros returns a section without its gradients that are zero, and reports whether that takes fewer bytes.
 func (r *rowScratch) withoutZeros(s RowSection) (sparse RowSection, shorter bool) {
 	words := (len(s.Keys) + 63) / 64
-	r.marks = slices.Grow(r.marks[:0], words)[:words]
-	clear(r.marks)
+	r.mask = slices.Grow(r.mask[:0], words)[:words]
+	clear(r.mask)
 	floats := 0
 	for i, g := range s.Gradients() {
 		if !isZero(g) {
-			r.marks[i/64] |= 1 << (i % 64)
+			r.mask[i/64] |= 1 << (i % 64)
 			floats += len(g)
 		}
 	}
@@ -123,13 +123,13 @@ func (r *rowScratch) withoutZeros(s RowSection) (sparse RowSection, shorter bool
 	if floats < len(s.Grads) {
 		r.kept = slices.Grow(r.kept[:0], floats)
 		for i, g := range s.Gradients() {
-			if r.marks[i/64]>>(i%64)&1 != 0 {
+			if r.mask[i/64]>>(i%64)&1 != 0 {
 				r.kept = append(r.kept, g...)
 			}
 		}
 		s.Grads = r.kept
 	}
-	s.Marks = r.marks
+	s.Mask = r.mask
 	return s, true
 }
 
@@ -140,7 +140,7 @@ func (r *rowScratch) withZeros(s RowSection) RowSection {
 		s.Grads = r.kept
 		s.Spread()
 	}
-	s.Marks = nil
+	s.Mask = nil
 	return s
 }
 
@@ -153,22 +153,22 @@ func (b *PushBuilder) appendRows(s RowSection, rounded bool) {
 	}
 	s, sparse := r.withoutZeros(s)
 	kind := uint16(sectionSparse)
-	marked := len(s.Grads) / s.Width
+	present := len(s.Grads) / s.Width
 	if !sparse {
 		s = r.withZeros(s)
 		kind = sectionRows
-		marked = 0
+		present = 0
 	}
 	if rounded {
 		kind = roundedKinds[kind]
 		s.Grads = kernel.PackBF16(s.Grads, s.Grads) // they are a copy by now
 	}
-	b.section(kind, s.Table, s.Width, len(s.Keys), marked)
+	b.section(kind, s.Table, s.Width, len(s.Keys), present)
 	b.buf = appendNumbers(b.buf, s.Keys)
 	b.buf = appendNumbers(b.buf, s.Counts)
-	b.buf = appendNumbers(b.buf, s.Marks)
+	b.buf = appendNumbers(b.buf, s.Mask)
 	b.buf = appendNumbers(b.buf, s.Grads)
-	b.saved += pad8(4*len(s.Keys)*s.Width) - pad8(4*len(s.Grads)) - 8*len(s.Marks)
+	b.saved += pad8(4*len(s.Keys)*s.Width) - pad8(4*len(s.Grads)) - 8*len(s.Mask)
 }
 
 // roundedKinds has the kind of each section of rows once its gradients are in bfloat16.

@@ -33,7 +33,7 @@ func align(b []byte, scratch *[]uint64) []byte {
 	return to
 }
 
-// viewKeys, viewCounts, viewMarks and viewFloats read n numbers at the start of b, which
+// viewKeys, viewCounts, viewMask and viewFloats read n numbers at the start of b, which
 // must be aligned and long enough.
 func viewKeys(b []byte, n int) []shard.Key {
 	return unsafe.Slice((*shard.Key)(unsafe.Pointer(unsafe.SliceData(b))), n)
@@ -43,7 +43,7 @@ func viewCounts(b []byte, n int) []uint32 {
 	return unsafe.Slice((*uint32)(unsafe.Pointer(unsafe.SliceData(b))), n)
 }
 
-func viewMarks(b []byte, n int) []uint64 {
+func viewMask(b []byte, n int) []uint64 {
 	return unsafe.Slice((*uint64)(unsafe.Pointer(unsafe.SliceData(b))), n)
 }
 

@@ -55,7 +55,7 @@ func (w *PushWriter) Rows(table uint16, width int, keys []shard.Key, counts []ui
 	w.Section(RowSection{Table: table, Width: width, Keys: keys, Counts: counts, Grads: grads}, false)
 }
 
-// Section is Rows for rows that may have marks. With rounded, they get the bytes that Push.Rounded gives them.
+// Section is Rows for rows that may have a mask. With rounded, they get the bytes that Push.Rounded gives them.
 func (w *PushWriter) Section(s RowSection, rounded bool) { w.b.appendRows(s, rounded) }
 
 // Dense appends elements of a tensor from offset on, left of them or as many as there is
