@@ -53,24 +53,16 @@ type memory struct {
 }
 
 // use counts what the groups hold, and what may be copied meanwhile: a share of the largest for a snapshot, since those are taken one
-// at a time, and a share of each for a checkpoint. Rows that are only kept for
-// readers go when they do not fit beside that.
+// at a time, and a share of each for a checkpoint.
 func (s *Server) use() (held, copied uint64) {
-	var kept uint64
 	for _, h := range s.all() {
 		h.inspect(func(state *fsm.State) {
 			n := state.StateBytes()
 			held += n
 			copied = max(copied, n)
-			kept += state.KeptBytes()
 		})
 	}
 	copied = (copied + held) / table.AsidePart
-	if limit := s.memory.limit; limit > 0 && kept > 0 && held+copied+kept > limit {
-		for _, h := range s.all() {
-			h.inspect((*fsm.State).Forget)
-		}
-	}
 	return held, copied
 }
 

@@ -4,9 +4,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/optim"
-	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -46,40 +44,5 @@ func TestRowsTakeTheMemoryThatIsForetold(t *testing.T) {
 	}
 	if row := int64(tab.Bytes() / rows); row > foretold.Row || row < foretold.Row*9/10 {
 		t.Errorf("a row takes %d bytes, foretold are %d", row, foretold.Row)
-	}
-}
-
-// Rows that are kept for readers take no memory that the model needs.
-func TestRowsKeptForReadersMakeRoom(t *testing.T) {
-	t.Parallel()
-	n := run(t, Config{Node: "ps-0", DataDir: t.TempDir(), MemoryLimit: 1 << 30})
-	everyRow := func(s *fsm.Schema) {
-		s.Tables[0].Columns[0].Optimizer.EveryRow, s.Tables[0].Columns[0].Optimizer.WeightDecay = true, 0.1
-	}
-	n.obey(1, orderOf(0, true, everyRow, &proto.Member{Node: "ps-0", Address: n.server.Addr()}))
-	const steps = 10
-	for step := uint64(1); step <= steps; step++ {
-		for lane := range uint16(testLanes) {
-			push(t, []*node{n}, 0, step, lane)
-		}
-	}
-	if _, err := n.client.Pull(t.Context(), &proto.Frame{Body: pullBody(0, steps)}); err != nil {
-		t.Fatal(err)
-	}
-	kept := func() (bytes uint64) {
-		for _, h := range n.server.all() {
-			h.inspect(func(state *fsm.State) { bytes += state.KeptBytes() })
-		}
-		return bytes
-	}
-	held := n.report().MemoryBytes
-	if kept() == 0 {
-		t.Fatal("a row that has missed all steps is not kept")
-	}
-	n.session.mu.Lock()
-	n.server.memory.limit = held
-	n.session.mu.Unlock()
-	if now := n.report().MemoryBytes; now != held || kept() != 0 {
-		t.Errorf("the state takes %d bytes, before %d; %d are kept besides", now, held, kept())
 	}
 }

@@ -69,13 +69,6 @@ type stepFactors struct {
 	usual float32
 }
 
-// usualRate is the rate of a direction up to that norm, unless it vanishes.
-func (f *stepFactors) usualRate() float32 {
-	if f.layerwise == 0 {
-		return f.rate
-	}
-	return f.rate * f.most
-}
 
 // magnitude returns the bits of a number without its sign. They are ordered as the numbers are, with NaN last.
 func magnitude(x float32) uint32 { return math.Float32bits(x) & math.MaxInt32 }

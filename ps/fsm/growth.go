@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"github.com/fathom-train/fathom/ps/table"
-	"github.com/fathom-train/fathom/ps/wire"
-)
+import "github.com/fathom-train/fathom/ps/wire"
 
 // indexBytes is what a row takes in the index, from above.
 const indexBytes = 13
@@ -26,26 +23,6 @@ func (s *State) StateBytes() (n uint64) {
 		n += 4 * uint64(len(d.data)+len(d.grad))
 	}
 	return n
-}
-
-// KeptBytes returns what the rows of lazy tables take that are kept for readers.
-func (s *State) KeptBytes() (n uint64) {
-	s.eachTable(func(t *table.Table) { n += uint64(t.KeptBytes()) })
-	return n
-}
-
-// Forget lets the rows go that are kept for readers.
-func (s *State) Forget() { s.eachTable((*table.Table).Forget) }
-
-func (s *State) eachTable(f func(*table.Table)) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if s.model == nil {
-		return
-	}
-	for _, t := range s.model.tables {
-		f(t.table)
-	}
 }
 
 // Growth returns by how much StateBytes grows when the push is applied: what

@@ -85,10 +85,7 @@ func (t *Table) UpdateRows(before []float32, keys []shard.Key, counts []uint32, 
 	if len(g) != len(keys)*t.width {
 		panic(fmt.Sprintf("ps/table: BUG: %d gradients for %d rows of width %d", len(g), len(keys), t.width))
 	}
-	var old, led, ready []float32
-	if t.replays() {
-		ready = t.ready(keys, step.T-1)
-	}
+	var old []float32
 	size := t.RowBefore()
 	for i, guess := range t.guesses(keys, lines(t.stride, t.stride)) {
 		if before != nil {
@@ -97,10 +94,7 @@ func (t *Table) UpdateRows(before []float32, keys []shard.Key, counts []uint32, 
 		if counts != nil {
 			step.Count = counts[i]
 		}
-		if ready != nil {
-			led = ready[i*t.rowFloats:][:t.rowFloats]
-		}
-		t.update(old, led, keys[i], guess, g[i*t.width:][:t.width], &step)
+		t.update(old, keys[i], guess, g[i*t.width:][:t.width], &step)
 	}
 	t.updater.end(step)
 	t.takeHash(&t.updater)

@@ -152,7 +152,6 @@ func (t *Table) due(step uint64) (rows []uint32) {
 // remove takes out a row. The last one takes its place.
 func (t *Table) remove(row uint32) {
 	k, mem := *t.key(row), t.writable(row)
-	t.take(k)
 	t.unhash(k, mem)
 	t.index.remove(spread(k), row)
 	if t.rows--; t.uses > 0 {

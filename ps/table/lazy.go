@@ -3,6 +3,7 @@ package table
 import (
 	"math"
 	"slices"
+	"sync"
 	"unsafe"
 
 	"github.com/fathom-train/fathom/compute/optim"
@@ -94,7 +95,9 @@ func (t *Table) lead(row []float32, step uint64) {
 // LeadRows takes whole rows of a lazy table, one behind the other, through the steps they have missed up to step.
 func (t *Table) LeadRows(rows []float32, step uint64) {
 	if t.replays() {
-		t.replayRows(rows, step)
+		for row := range slices.Chunk(rows, t.wholeFloats) {
+			t.replay(row, step)
+		}
 		return
 	}
 	if !t.lazy {
@@ -162,12 +165,7 @@ func (t *Table) gatherLazy(dst []float32, keys []shard.Key, step uint64, fresh b
 	block.Read(step)
 }
 
-// findWhole looks up the rows of up to ledRows keys, and prefetches them with their slots.
-func (t *Table) findWhole(rows []uint32, keys []shard.Key) {
-	t.findAll(rows, keys)
-	t.askWhole(rows)
-}
-
+// askWhole prefetches rows with their slots.
 func (t *Table) askWhole(rows []uint32) {
 	var at [group]unsafe.Pointer
 	for len(rows) > 0 {
@@ -213,8 +211,7 @@ func (t *Table) fresh(row []float32, k shard.Key) {
 	clear(row[t.width:])
 }
 
-// WeightsAt writes the weights at a step of a lazy table's row, which it changes.
-func (t *Table) WeightsAt(dst, row []float32, step uint64) {
-	t.lead(row, step)
-	copy(dst, row)
-}
+// ledRows is how many rows are looked up and led together.
+const ledRows = 256
+
+var copies = sync.Pool{New: func() any { return new([]float32) }}

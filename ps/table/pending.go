@@ -21,8 +21,6 @@ type updater struct {
 	// highest is the greatest of their keys, or more.
 	highest shard.Key
 	steps   []optim.Step // by column of a block
-	// led is the argument of Table.update.
-	led []float32
 }
 
 // pending is the rows of one block.

@@ -97,9 +97,7 @@ type Table struct {
 	factors []Factor
 	// Of a lazy table that replays the missed steps:
 	zeros []float32
-	made  *made
-	led   []float32 // room for the rows that the writer leads
-	turns []byte    // when Sweep reaches each row; it appends those of new rows
+	turns []byte // when Sweep reaches each row; it appends those of new rows
 }
 
 // New returns an empty table. Unset fields of the optimizers take their
@@ -151,7 +149,7 @@ func New(s Schema, seed uint64) (*Table, error) {
 		t.rowFloats++ // the last step the row has seen
 	}
 	if t.useBlocks(numbers); t.replays() {
-		t.zeros, t.made = make([]float32, t.width), &made{}
+		t.zeros = make([]float32, t.width)
 	}
 	if t.wholeFloats = t.rowFloats; s.State != "" {
 		runs, words := t.packing()
@@ -192,7 +190,7 @@ func (t *Table) Rows() int { return t.rows }
 
 // Bytes returns the memory held for rows and index.
 func (t *Table) Bytes() int {
-	n := t.pool.size() + t.index.size() + t.KeptBytes()
+	n := t.pool.size() + t.index.size()
 	if t.waiting != nil {
 		n += t.waiting.Bytes()
 	}
@@ -252,7 +250,7 @@ func (t *Table) Update(k shard.Key, g []float32, step optim.Step) {
 	if len(g) != t.width {
 		panic(fmt.Sprintf("ps/table: BUG: gradient of %d elements for rows of width %d", len(g), t.width))
 	}
-	t.update(nil, t.take(k), k, none, g, &step)
+	t.update(nil, k, none, g, &step)
 	t.updater.end(step)
 	t.takeHash(&t.updater)
 }
@@ -287,7 +285,6 @@ func (c *column) stepOf(step optim.Step) optim.Step {
 // Insert creates the row of a key that has none, closed or not: with its initial
 // weights, which set may then change. Its slots are zero.
 func (t *Table) Insert(k shard.Key, set func(weights []float32)) {
-	t.take(k)
 	mem := t.create(k, spread(k))
 	row := t.open(mem)
 	w := row[:t.width]
@@ -306,7 +303,6 @@ func (t *Table) InsertRow(k shard.Key, set func(row []float32)) {
 	if t.waiting != nil && !t.sketched() {
 		t.waiting.drop(k)
 	}
-	t.take(k)
 	mem := t.create(k, spread(k))
 	row := t.open(mem)
 	t.Init(row, k)
@@ -321,7 +317,6 @@ func (t *Table) InsertRow(k shard.Key, set func(row []float32)) {
 
 // ChangeRow lets set change the row of a key that has one, weights and slots.
 func (t *Table) ChangeRow(k shard.Key, set func(row []float32)) {
-	t.take(k)
 	mem := t.writable(t.find(k, spread(k)))
 	t.unhash(k, mem)
 	set(t.open(mem))

@@ -22,13 +22,12 @@ type claimed struct {
 }
 
 // update is Update for a key with a guess of its row, which may be none. Unless before is nil, it gets the weights
-// before the update. led may be a copy of a lazy table's row that has been led on. The table's updater must be ended afterwards.
-func (t *Table) update(before, led []float32, k shard.Key, guess uint32, g []float32, step *optim.Step) {
+// before the update. The table's updater must be ended afterwards.
+func (t *Table) update(before []float32, k shard.Key, guess uint32, g []float32, step *optim.Step) {
 	if t.updater.has(k) {
 		t.updater.end(*step)
 	}
 	if row := t.claim(before, k, guess, g, step); row.mem != nil {
-		t.updater.led = led
 		t.updater.change(before, k, &row, g, step)
 	}
 }
@@ -88,7 +87,6 @@ func (u *updater) change(before []float32, k shard.Key, row *claimed, g []float3
 		copy(before, f)
 	}
 	if t.replays() {
-		t.newest(f, u.led, step.T-1)
 		t.replay(f, step.T-1)
 	}
 	var last uint64
