@@ -266,7 +266,7 @@ func scoresRightIn(head *model.Head, right uint64) []byte {
 		labels = append(labels, label)
 	}
 	var a eval.Accumulator
-	head.Measure(&a, predictions, labels, nil)
+	head.Measure(&a, predictions, labels, nil, nil)
 	return a.Append(nil)
 }
 

@@ -22,17 +22,12 @@ const tinySample = 200
 // logitBin is the weighted samples with nearly the same logit.
 type logitBin struct{ samples, positives, logit float64 }
 
-// Platt fits sigmoid(slope*logit(score) + offset) to the labels of the blocks, by maximum likelihood. Both
+// Platt fits sigmoid(slope*logit(score) + offset) to the collected labels, by maximum likelihood. Both
 // corrections are shrunk towards none, and vanish if sampling error explains them: a small holdout must not
 // add its noise to every score. ok is false if a class is missing. The same blocks give the same bits.
 //
 // The scores have the slope was already, or 0 for none, and the bounds are those of the product.
-func Platt(blocks []*Accumulator, was float64) (slope, offset float64, ok bool) {
-	c, _ := collect(blocks)
-	return c.Platt(was)
-}
-
-// Platt is the function of that name for the blocks of a collector whose Result has been called.
+// The collector's Result must have been called.
 func (c *Collector) Platt(was float64) (slope, offset float64, ok bool) {
 	return c.PlattAtRate(was, 0)
 }

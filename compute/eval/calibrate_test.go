@@ -21,7 +21,7 @@ func planted(seed uint64, n int, slope, offset float64) []*Accumulator {
 
 func TestPlattFindsThePlantedError(t *testing.T) {
 	for _, want := range [][2]float64{{1, 0.7}, {0.5, 0}, {1.6, -3}} {
-		slope, offset, ok := Platt(planted(1, 200_000, want[0], want[1]), 0)
+		slope, offset, ok := platt(planted(1, 200_000, want[0], want[1]), 0)
 		if !ok || math.Abs(slope-want[0]) > 0.03 || math.Abs(offset-want[1]) > 0.05 {
 			t.Errorf("slope %.3f and offset %.3f (%v), want %v", slope, offset, ok, want)
 		}
@@ -33,7 +33,7 @@ func TestPlattAddsLittleNoiseToCalibratedScores(t *testing.T) {
 	const holdouts = 100
 	untouched, squares := 0, 0.0
 	for seed := range uint64(holdouts) {
-		slope, offset, _ := Platt(planted(seed, 300, 1, 0), 0)
+		slope, offset, _ := platt(planted(seed, 300, 1, 0), 0)
 		if slope == 1 && offset == 0 {
 			untouched++
 		}
@@ -47,11 +47,11 @@ func TestPlattAddsLittleNoiseToCalibratedScores(t *testing.T) {
 
 func TestPlattKeepsTheRankingWhateverTheLabels(t *testing.T) {
 	for name, blocks := range map[string][]*Accumulator{"inverted": planted(1, 5000, -1, 0), "separated": planted(1, 5000, 1e6, 0)} {
-		if slope, offset, ok := Platt(blocks, 0); !ok || slope < SlopeMin || slope > SlopeMax || math.IsNaN(offset) {
+		if slope, offset, ok := platt(blocks, 0); !ok || slope < SlopeMin || slope > SlopeMax || math.IsNaN(offset) {
 			t.Errorf("%s: slope %v, offset %v, %v", name, slope, offset, ok)
 		}
 	}
-	if _, _, ok := Platt(planted(1, 100, 1, -100), 0); ok {
+	if _, _, ok := platt(planted(1, 100, 1, -100), 0); ok {
 		t.Error("labels without a positive were fitted")
 	}
 }
@@ -60,7 +60,7 @@ func TestPlattKeepsTheRankingWhateverTheLabels(t *testing.T) {
 func TestPlattMatchesTheMeanAtTheBoundOfTheSlope(t *testing.T) {
 	const was = 3.2
 	blocks := planted(1, 50_000, 2, 1)
-	slope, offset, _ := Platt(blocks, was)
+	slope, offset, _ := platt(blocks, was)
 	r := Merge(blocks)
 	c, _ := collect(blocks)
 	predicted := sums(c.bins, slope, offset).predicted
@@ -140,4 +140,10 @@ func TestAFewEqualScoresDoNotPassForTheMean(t *testing.T) {
 	if slope, offset, _ := c.PlattAtRate(0, 0.73); slope != 1 || offset != 0 {
 		t.Errorf("three records give the slope %.2f and the offset %.2f", slope, offset)
 	}
+}
+
+// platt fits the calibration of some blocks.
+func platt(blocks []*Accumulator, was float64) (slope, offset float64, ok bool) {
+	c, _ := collect(blocks)
+	return c.Platt(was)
 }

@@ -63,7 +63,7 @@ func TestACollectorGivesTheBitsOfMergeInAnyMemory(t *testing.T) {
 			t.Fatalf("error %v, %d warnings, closed %v:\n%s", err, warnings, file.closed, d)
 		}
 		slope, offset, _ := c.Platt(0)
-		if s, o, _ := Platt(blocks, 0); s != slope || o != offset {
+		if s, o, _ := platt(blocks, 0); s != slope || o != offset {
 			t.Fatalf("calibration %v and %v, want %v and %v", slope, offset, s, o)
 		}
 	})

@@ -28,15 +28,12 @@ var (
 )
 
 func init() {
-	path := best()
+	use(best())
 	if want := os.Getenv("FATHOM_CPU"); want != "" {
-		if err := supported(want); err != nil {
+		if _, err := SetPath(want); err != nil {
 			chosenErr = fmt.Errorf("FATHOM_CPU: %w", err)
-		} else {
-			path = want
 		}
 	}
-	use(path)
 }
 
 func use(path string) {
@@ -77,7 +74,7 @@ func wide() bool { return simd512.Load() }
 // that is unknown or not available here (the best one is in use then).
 func CPU() (string, error) { return Path(), chosenErr }
 
-// SetPath switches the code path for a test and returns how to switch back. It
+// SetPath switches the code path, and returns how a test switches back. It
 // must not be called while kernels run.
 func SetPath(path string) (restore func(), err error) {
 	if err := supported(path); err != nil {

@@ -2,20 +2,6 @@ package layer
 
 import "github.com/fathom-train/fathom/compute/kernel"
 
-// ReLU is y = max(x, 0). It needs no cache of its own: Backward is given the
-// output again.
-//
-// Deprecated: the layers call kernel.ReLU and kernel.ReLUGrad.
-type ReLU struct{}
-
-// Forward computes y from x, which may be the same.
-func (ReLU) Forward(y, x []float32) { kernel.ReLU(y, x) }
-
-// Backward computes dx = dy where y > 0 and zero elsewhere; dx and dy may be
-// the same. A later dropout in place does no harm: where it made y zero, it
-// made dy zero as well.
-func (ReLU) Backward(dx, dy, y []float32) { kernel.ReLUGrad(dx, dy, y) }
-
 // Dropout sets every element to zero with probability Rate in training, to a
 // multiple of 2^-16, and multiplies the others by 1/(1-Rate), so that
 // evaluation leaves x as it is.

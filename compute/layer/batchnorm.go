@@ -68,14 +68,6 @@ func (b *BatchNorm) assume(x, gamma, beta, mean, variance []float32, n int) {
 	b.norm = kernel.Norm{Mean: b.mean, Inverse: b.inverse, Gamma: gamma, Beta: beta}
 }
 
-// Infer computes y [n, Width] from x [n, Width] with the running statistics.
-// y and x may be the same.
-func (b *BatchNorm) Infer(y, x, gamma, beta, runningMean, runningVar []float32, n int) {
-	check("output of the normalisation", len(y), n*b.Width)
-	b.known(x, gamma, beta, runningMean, runningVar, n)
-	b.norm.Normalize(y, x, false)
-}
-
 // known makes b.norm normalise with the running statistics.
 func (b *BatchNorm) known(x, gamma, beta, runningMean, runningVar []float32, n int) {
 	if b.constant && b.norm.Mean != nil {

@@ -118,10 +118,10 @@ func TestBatchNormOfFewSamplesStaysFinite(t *testing.T) {
 func TestReLUMatchesReference(t *testing.T) {
 	x := []float32{-2, -0.5, 0, 0.5, 2}
 	y := make([]float32, 5)
-	ReLU{}.Forward(y, x)
+	kernel.ReLU(y, x)
 	equalBits(t, "y", y, []float32{0, 0, 0, 0.5, 2})
 	dx := []float32{1, 2, 3, 4, 5}
-	ReLU{}.Backward(dx, dx, y)
+	kernel.ReLUGrad(dx, dx, y)
 	equalBits(t, "dx", dx, []float32{0, 0, 0, 4, 5})
 }
 
@@ -230,7 +230,7 @@ func TestBCEMatchesReference(t *testing.T) {
 		return sum
 	}
 	d := make([]float32, len(logits))
-	got := BCEWithLogits(logits, labels, d, 0.25)
+	got := WeightedBCE(logits, labels, nil, d, 0.25)
 	if want := loss(); math.Abs(got-want) > 1e-6*want {
 		t.Errorf("loss %v, want %v", got, want)
 	}
@@ -239,10 +239,10 @@ func TestBCEMatchesReference(t *testing.T) {
 		want[i] /= 4
 	}
 	near(t, "dLogits", d, want)
-	if only := BCEWithLogits(logits, labels, nil, 0); only != got {
+	if only := WeightedBCE(logits, labels, nil, nil, 0); only != got {
 		t.Errorf("loss without gradient %v, want %v", only, got)
 	}
-	if nan := BCEWithLogits([]float32{float32(math.NaN())}, labels[:1], nil, 0); !math.IsNaN(nan) {
+	if nan := WeightedBCE([]float32{float32(math.NaN())}, labels[:1], nil, nil, 0); !math.IsNaN(nan) {
 		t.Errorf("loss of NaN is %v", nan)
 	}
 }
@@ -250,7 +250,7 @@ func TestBCEMatchesReference(t *testing.T) {
 func TestLayersRefuseWrongShapes(t *testing.T) {
 	two, three := make([]float32, 2), make([]float32, 3)
 	panics(t, "sum", func() { (&Sum{Width: 2}).Forward(two, three, nil) })
-	panics(t, "labels", func() { BCEWithLogits(two, three, nil, 1) })
+	panics(t, "labels", func() { WeightedBCE(two, three, nil, nil, 1) })
 	panics(t, "weight", func() { (&Linear{In: 1, Out: 1}).Forward(two, two, two, two[:1], 2) })
 	panics(t, "gather", func() { Gather(two, 1, 2, 1, three, 1, 0, nil, []int32{0, 0}, nil) })
 }
@@ -269,15 +269,15 @@ func TestLayersGiveTheSameBitsOnEveryPath(t *testing.T) {
 		l.Forward(y, x, w, b, n)
 		before := slices.Clone(y)
 		norm.Forward(y, before, b, b, n)
-		ReLU{}.Forward(y, y)
+		kernel.ReLU(y, y)
 		drop.Forward(y, y, 5)
 		pairs.Forward(z, y)
 		kernel.Scale(0.01, z)
-		loss := BCEWithLogits(z, labels, dz, 1)
+		loss := WeightedBCE(z, labels, nil, dz, 1)
 		g := slices.Clone(dy)
 		pairs.Backward(g, dz, true)
 		drop.Backward(g, g)
-		ReLU{}.Backward(g, g, y)
+		kernel.ReLUGrad(g, g, y)
 		norm.Backward(g, dgamma, dbeta, g, b)
 		norm.Running(mean, variance, 0.5)
 		l.Backward(dx, dw, db, g, w)
@@ -292,7 +292,7 @@ func TestWeightsMultiplyLossesAndGradients(t *testing.T) {
 	var want float64
 	for i := range logits {
 		one := make([]float32, 1)
-		want += float64(weights[i]) * BCEWithLogits(logits[i:i+1], labels[i:i+1], one, 0.25)
+		want += float64(weights[i]) * WeightedBCE(logits[i:i+1], labels[i:i+1], nil, one, 0.25)
 		if d[i] != weights[i]*one[0] {
 			t.Errorf("gradient of sample %d is %v, want %v", i, d[i], weights[i]*one[0])
 		}
@@ -301,4 +301,12 @@ func TestWeightsMultiplyLossesAndGradients(t *testing.T) {
 		t.Errorf("loss %v, want %v", got, want)
 	}
 	panics(t, "weights", func() { WeightedBCE(logits, labels, weights[:2], d, 1) })
+}
+
+// Infer computes y [n, Width] from x [n, Width] with the running statistics.
+// y and x may be the same.
+func (b *BatchNorm) Infer(y, x, gamma, beta, runningMean, runningVar []float32, n int) {
+	check("output of the normalisation", len(y), n*b.Width)
+	b.known(x, gamma, beta, runningMean, runningVar, n)
+	b.norm.Normalize(y, x, false)
 }

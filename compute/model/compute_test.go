@@ -111,7 +111,7 @@ func TestBF16StepAllocatesNothing(t *testing.T) {
 	x := b.input(0, 50, true)
 	step := func() {
 		logits := b.model.Forward(b.params, x)
-		layer.BCEWithLogits(logits, b.labels, b.dLogits, 1)
+		layer.WeightedBCE(logits, b.labels, nil, b.dLogits, 1)
 		b.model.Backward(b.params, b.dLogits, b.gradients, b.dColumns)
 	}
 	if n := testing.AllocsPerRun(10, step); n > 0 {

@@ -8,7 +8,7 @@
 // same bits on every machine (see compute/layer). A Model keeps the cache of
 // its last Forward and is used by one goroutine at a time.
 //
-//	m, err := model.New(spec.WithDefaults(), fields)
+//	m, err := model.Build(spec.WithDefaults(), signature)
 //	logits := m.Forward(params, model.Input{N: n, Columns: columns, Train: true, Share: share, Stream: stream})
 //	loss := layer.WeightedBCE(logits, labels, weights, dLogits, 1/float32(batch))
 //	m.Backward(params, dLogits, dParams, dColumns)

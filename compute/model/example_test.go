@@ -13,7 +13,8 @@ import (
 // backward, scatter, and an update (here plain gradient descent).
 func Example() {
 	const n, fields, rows = 32, 3, 12
-	m, err := model.New(model.Spec{Name: "deepfm", EmbeddingDim: 4, Hidden: []int{8}, BatchNorm: true}, fields)
+	signature := model.Signature{Fields: []model.Port{{Name: "user"}, {Name: "item"}, {Name: "page"}}}
+	m, err := model.Build(model.Spec{Name: "deepfm", EmbeddingDim: 4, Hidden: []int{8}, BatchNorm: true}, signature)
 	if err != nil {
 		panic(err)
 	}
@@ -51,7 +52,7 @@ func Example() {
 			off += column.Width
 		}
 		logits := m.Forward(params, model.Input{N: n, Columns: columns, Train: true, Share: 1, Stream: uint64(step)})
-		last = layer.BCEWithLogits(logits, labels, dLogits, 1.0/n) / n
+		last = layer.WeightedBCE(logits, labels, nil, dLogits, 1.0/n) / n
 		m.Backward(params, dLogits, dParams, dColumns)
 		clear(dTable)
 		off = 0

@@ -60,7 +60,7 @@ func (g golden) check(t *testing.T) {
 	x.Train = true
 	logits, dLogits := m.Forward(p, x), make([]float32, g.Samples)
 	near(t, "logits", logits, g.Logits)
-	loss := layer.BCEWithLogits(logits, g.Labels, dLogits, 1/float32(g.Samples))
+	loss := layer.WeightedBCE(logits, g.Labels, nil, dLogits, 1/float32(g.Samples))
 	if math.Abs(loss-g.LossSum) > 1e-5*g.LossSum {
 		t.Errorf("loss %v, want %v", loss, g.LossSum)
 	}

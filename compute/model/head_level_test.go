@@ -25,7 +25,7 @@ func TestEveryTaskReachesItsLevel(t *testing.T) {
 			labels = append(labels, float32(i%2), float32(i%2*(i%3%2)), float32(i%4))
 		}
 		var acc eval.Accumulator
-		h.Measure(&acc, h.Predict(nil, logits), labels, nil)
+		h.Measure(&acc, h.Predict(nil, logits), labels, nil, nil)
 		c := new(eval.Collector)
 		c.Add(0, &acc)
 		r, err := h.Result(c)
@@ -57,7 +57,7 @@ func TestAFewRecordsChangeNoInheritedCalibration(t *testing.T) {
 	logits, labels := slices.Repeat([]float32{2, 0, 0, 0}, 4), slices.Repeat([]float32{1, 9}, 4)
 	for _, inherited := range []bool{false, true} {
 		var acc eval.Accumulator
-		h.Measure(&acc, h.Predict(nil, logits), labels, nil)
+		h.Measure(&acc, h.Predict(nil, logits), labels, nil, nil)
 		c := new(eval.Collector)
 		c.Add(0, &acc)
 		r, err := h.Result(c)

@@ -60,13 +60,8 @@ func (h *Head) measured(o *Output, predictions []float32, i int) []float32 {
 	return o.Of(row(predictions, i, h.Width))
 }
 
-// Measure adds records to an evaluation. For retrieval it takes Ranks instead of predictions. groups are theirs, or empty.
-func (h *Head) Measure(acc *eval.Accumulator, predictions, labels []float32, groups []uint64) {
-	h.MeasureWeighted(acc, predictions, labels, nil, groups)
-}
-
-// MeasureWeighted is Measure with the weights of the records, which may be empty.
-func (h *Head) MeasureWeighted(acc *eval.Accumulator, predictions, labels, weights []float32, groups []uint64) {
+// Measure adds records to an evaluation. For retrieval it takes Ranks instead of predictions. weights and groups may be empty.
+func (h *Head) Measure(acc *eval.Accumulator, predictions, labels, weights []float32, groups []uint64) {
 	for k, o := range h.Outputs {
 		t, part := &h.tasks[o.task], acc
 		if !h.Plain {
@@ -92,13 +87,8 @@ type Record struct {
 	Truth, Weight float32
 }
 
-// Records yields the records that have a label for an output, with their numbers.
-func (h *Head) Records(output int, predictions, labels []float32) iter.Seq2[int, Record] {
-	return h.WeightedRecords(output, predictions, labels, nil)
-}
-
-// WeightedRecords is Records with the weights of the records, which may be empty. It leaves out those of weight 0.
-func (h *Head) WeightedRecords(output int, predictions, labels, weights []float32) iter.Seq2[int, Record] {
+// Records yields the records that have a label for an output and a weight above 0, with their numbers. weights may be empty.
+func (h *Head) Records(output int, predictions, labels, weights []float32) iter.Seq2[int, Record] {
 	return func(yield func(int, Record) bool) {
 		o := &h.Outputs[output]
 		for i, y := range h.labelled(output, labels, weights) {

@@ -84,7 +84,7 @@ func evaluate(t *testing.T, h *Head, predictions, labels []float32) (*eval.Colle
 	c := new(eval.Collector)
 	for block := range 2 {
 		acc := new(eval.Accumulator)
-		h.Measure(acc, row(predictions, block, len(predictions)/2), row(labels, block, len(labels)/2), nil)
+		h.Measure(acc, row(predictions, block, len(predictions)/2), row(labels, block, len(labels)/2), nil, nil)
 		acc, err := eval.Parse(acc.Append(nil))
 		if err != nil {
 			t.Fatal(err)

@@ -3,7 +3,6 @@ package model
 import (
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/layer"
@@ -21,9 +20,6 @@ const (
 	Linear    = "linear"    // the weight of the key itself
 	Embedding = "embedding" // its vector
 )
-
-// Kind reports whether a tensor is trained or follows a statistic.
-type Kind = layer.Kind
 
 // The kinds of dense tensors.
 const (
@@ -117,15 +113,6 @@ type Port struct {
 	Sequence, Share string
 	// Item marks a retrieval task, and the inputs that describe its item.
 	Item bool
-}
-
-// New builds the model of a specification with defaults filled in, with one logit. Its fields are named 0, 1 and so on.
-func New(s Spec, fields int) (Model, error) {
-	var sig Signature
-	for f := range min(fields, FieldsMax+1) {
-		sig.Fields = append(sig.Fields, Port{Name: strconv.Itoa(f)})
-	}
-	return Build(s, sig)
 }
 
 // Build builds the model of a specification with defaults filled in.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -91,7 +92,7 @@ func (b *batch) input(lo, hi int, train bool) Input {
 func (b *batch) step() (logits []float32, lossSum float64) {
 	n := len(b.labels)
 	logits = b.model.Forward(b.params, b.input(0, n, true))
-	lossSum = layer.BCEWithLogits(logits, b.labels, b.dLogits, 1/float32(n))
+	lossSum = layer.WeightedBCE(logits, b.labels, nil, b.dLogits, 1/float32(n))
 	b.model.Backward(b.params, b.dLogits, b.gradients, b.dColumns)
 	return logits, lossSum
 }
@@ -205,7 +206,7 @@ func (b *batch) compareAlong(t *testing.T, what string, x, gradient, direction [
 			x[i] = saved[i] + float32(step*float64(direction[i])/norm)
 		}
 		logits := b.model.Forward(b.params, b.input(0, len(b.labels), true))
-		return layer.BCEWithLogits(logits, b.labels, nil, 0) / float64(len(b.labels))
+		return layer.WeightedBCE(logits, b.labels, nil, nil, 0) / float64(len(b.labels))
 	}
 	// A long step may cross a kink of ReLU, and a short one drowns in the rounding of float32 logits. If the kink is
 	// very near, only the difference on its other side is right.
@@ -335,7 +336,7 @@ func TestStepAllocatesNothing(t *testing.T) {
 		step := func() {
 			for _, x := range inputs {
 				logits := b.model.Forward(b.params, x)
-				layer.BCEWithLogits(logits, b.labels[:x.N], b.dLogits[:x.N], 1)
+				layer.WeightedBCE(logits, b.labels[:x.N], nil, b.dLogits[:x.N], 1)
 				if x.Train {
 					b.model.Backward(b.params, b.dLogits[:x.N], b.gradients, b.shortened(x))
 				}
@@ -445,4 +446,13 @@ func TestCalibrateUndoesTheThinningOfNegatives(t *testing.T) {
 	if math.Abs(float64(p[0])-0.1) > 1e-6 || p[1] != 0 || p[2] != 1 {
 		t.Errorf("got %v, want 0.1, 0 and 1", p)
 	}
+}
+
+// New builds the model of a specification with defaults filled in, with one logit. Its fields are named 0, 1 and so on.
+func New(s Spec, fields int) (Model, error) {
+	var sig Signature
+	for f := range min(fields, FieldsMax+1) {
+		sig.Fields = append(sig.Fields, Port{Name: strconv.Itoa(f)})
+	}
+	return Build(s, sig)
 }

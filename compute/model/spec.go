@@ -18,10 +18,6 @@ const (
 	// ElementsMax is the largest number of elements of one dense tensor: as many as a
 	// shard holds (shard.DenseFloatsMax).
 	ElementsMax = 1 << 26
-	// TensorSizeMax was said to be that number when shards took less.
-	//
-	// Deprecated: use ElementsMax.
-	TensorSizeMax = 1 << 28
 )
 
 // ErrSpec is wrapped by every error about a specification.

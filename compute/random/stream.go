@@ -18,7 +18,6 @@ const (
 	ShuffleWindow Purpose = 5  // order of the rows inside a window
 	Synth         Purpose = 6  // generated samples
 	Teacher       Purpose = 7  // hidden model behind generated labels
-	Jitter        Purpose = 8  // back-off of retries; never reaches a model
 	Negatives     Purpose = 9  // which negative samples are kept
 	Freeze        Purpose = 10 // layers that are trained
 	Holdout       Purpose = 11 // samples that are held out of the training files

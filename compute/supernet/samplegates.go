@@ -23,7 +23,8 @@ func DrawGates(z, p []float32, stream uint64) {
 
 // GateGradient overwrites the gradients of the gates dz [n, size] with those of the
 // logits, whose sigmoids are p: a gate that was drawn counts as its probability
-// (straight-through), and weight times Polarization is added for every sample.
+// (straight-through), and weight times a polarization regulariser is added for every sample: the mean of p - |p - mean p|. It
+// closes gates, and drives those above and below the mean apart (Zhuang et al. 2020, with t = 1).
 func GateGradient(dz, p []float32, size int, weight float32) {
 	for at := 0; at < len(dz); at += size {
 		probabilities := p[at : at+size]
@@ -37,17 +38,6 @@ func GateGradient(dz, p []float32, size int, weight float32) {
 			dz[at+i] = float32(d * float32(v*(1-v)))
 		}
 	}
-}
-
-// Polarization is the regulariser of one sample's gates, the mean of p - |p - mean p|:
-// it closes gates, and drives those above and below the mean apart (Zhuang et al.
-// 2020, with t = 1; which one iHAS has, we have not seen).
-func Polarization(p []float32) float32 {
-	mean, sum := meanOf(p), float32(0)
-	for _, v := range p {
-		sum += v - abs(v-mean)
-	}
-	return sum / float32(len(p))
 }
 
 func meanOf(p []float32) float32 {

@@ -143,3 +143,14 @@ func TestADimensionOfNoClusterIsMaskedForNone(t *testing.T) {
 		t.Errorf("masks %v, want %v", open, want)
 	}
 }
+
+// Polarization is the regulariser of one sample's gates, the mean of p - |p - mean p|:
+// it closes gates, and drives those above and below the mean apart (Zhuang et al.
+// 2020, with t = 1; which one iHAS has, we have not seen).
+func Polarization(p []float32) float32 {
+	mean, sum := meanOf(p), float32(0)
+	for _, v := range p {
+		sum += v - abs(v-mean)
+	}
+	return sum / float32(len(p))
+}

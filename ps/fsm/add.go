@@ -9,22 +9,9 @@ import (
 	"github.com/fathom-train/fathom/ps/wire"
 )
 
-// Add returns the commands of a push that has the gradients of two others added up: those
-// of lower are of some lanes, those of upper of as many right behind them, and together
-// they are a branch of the tree of lanes. The bytes are those that a worker pushes who has
-// computed all of these lanes, in memory of their own.
-func Add(lower, upper [][]byte) ([][]byte, error) {
-	return AddIn(func(n int) []byte { return make([]byte, n) }, lower, upper)
-}
-
-// AddIn is Add with memory of the caller: it gets some for every command, whose content may be
-// arbitrary.
-func AddIn(memory func(bytes int) []byte, lower, upper [][]byte) ([][]byte, error) {
-	return sum(memory, new(Schema), [][][]byte{lower, upper})
-}
-
-// Sum is AddIn for any number of pushes that make up a branch, in the order of their lanes. It reads each of them once, and
-// returns what Shorten would make of their sum. A single push may be returned as it is.
+// Sum adds up pushes that make up a branch of the tree of lanes, in the order of their lanes. It reads each of them once, and
+// returns what Shorten would make of the push of a worker that had computed all these lanes. A single push may be returned as it
+// is. memory gives the buffer of each command, whose content may be arbitrary.
 func (s *State) Sum(memory func(bytes int) []byte, pushes [][][]byte) ([][]byte, error) {
 	schema, _ := s.Schema() // an empty one rounds nothing
 	if len(pushes) == 1 && !schema.RoundRows {

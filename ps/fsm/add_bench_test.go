@@ -32,7 +32,7 @@ func BenchmarkAdd(b *testing.B) {
 	lower, upper := push(0), push(1)
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := Add(lower, upper); err != nil {
+		if _, err := addPushes(lower, upper); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -22,7 +22,7 @@ func TestAddedPushesAreThoseOfOneWorker(t *testing.T) {
 				for first := 0; first < schema.Lanes; first += 2 * n {
 					lower, upper := summed(schema, step, first, n), summed(schema, step, first+n, n)
 					before := slices.Concat(slices.Concat(lower...), slices.Concat(upper...))
-					sum, err := Add(lower, upper)
+					sum, err := addPushes(lower, upper)
 					if err != nil {
 						t.Fatalf("step %d, %d lanes from %d on: %v", step, 2*n, first, err)
 					}
@@ -59,7 +59,7 @@ func TestPushesThatDoNotGoTogetherAreNotAdded(t *testing.T) {
 		"nothing":              {good, nil},
 		"damaged":              {good, [][]byte{good[0][:20]}},
 	} {
-		if sum, err := Add(c.lower, c.upper); err == nil {
+		if sum, err := addPushes(c.lower, c.upper); err == nil {
 			t.Errorf("%s: added to %d chunks", name, len(sum))
 		} else if !errors.Is(err, ErrMismatch) && !errors.Is(err, ErrInvalid) && !errors.Is(err, wire.ErrMalformed) && !errors.Is(err, wire.ErrCorrupt) {
 			t.Errorf("%s: undeclared error %v", name, err)
@@ -77,7 +77,7 @@ func FuzzAdd(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, a, b []byte) {
 		a, b = a[:min(len(a), wire.MaxSchema)], b[:min(len(b), wire.MaxSchema)]
-		sum, err := Add([][]byte{sound(uint8(wire.KindPush), a)}, [][]byte{sound(uint8(wire.KindPush), b)})
+		sum, err := addPushes([][]byte{sound(uint8(wire.KindPush), a)}, [][]byte{sound(uint8(wire.KindPush), b)})
 		if err != nil {
 			return
 		}
@@ -105,7 +105,7 @@ func TestAddedSparsePushesAreThoseOfOneWorker(t *testing.T) {
 	}
 	lower := func(row int) float32 { return float32(row % 5 / 4) }
 	upper := func(row int) float32 { return float32(row % 7 / 6) }
-	sum, err := Add(push(wire.PushID{}, lower), push(wire.PushID{Lane: 1}, upper))
+	sum, err := addPushes(push(wire.PushID{}, lower), push(wire.PushID{Lane: 1}, upper))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,4 +203,9 @@ func TestSumInOnePassIsThatOfTheTree(t *testing.T) {
 			}
 		}
 	}
+}
+
+// addPushes returns the commands of a push with the sum of the gradients of two neighbouring branches of lanes.
+func addPushes(lower, upper [][]byte) ([][]byte, error) {
+	return sum(func(n int) []byte { return make([]byte, n) }, new(Schema), [][][]byte{lower, upper})
 }

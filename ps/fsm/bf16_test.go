@@ -39,7 +39,7 @@ func TestPackedGradientsAreAddedAlikeEverywhere(t *testing.T) {
 	}
 	two := func(i int) float32 { return gemm.RoundBF16(lane(0)(i) + lane(1)(i)) }
 	first, second := packedPush(0, 0, lane(0)), packedPush(1, 0, lane(1))
-	sum, err := Add(first, second)
+	sum, err := addPushes(first, second)
 	if err != nil || !slices.EqualFunc(sum, packedPush(0, 1, two), bytes.Equal) {
 		t.Fatalf("the leader's sum is not that of a worker: %v", err)
 	}
@@ -78,7 +78,7 @@ func TestPackedGradientsAreChecked(t *testing.T) {
 	if r := st.Apply(1, unpacked.Chunks()[0]); r.Status != Invalid {
 		t.Errorf("gradients in float32: %v", r.Status)
 	}
-	if _, err := Add(inLowerHalf, unpacked.Chunks()); !errors.Is(err, ErrMismatch) {
+	if _, err := addPushes(inLowerHalf, unpacked.Chunks()); !errors.Is(err, ErrMismatch) {
 		t.Errorf("the sum of two formats: %v", err)
 	}
 }

@@ -299,18 +299,8 @@ func (c *CheckpointReader) end() error {
 	return io.EOF
 }
 
-// VerifyCheckpoint reads a checkpoint file to its end, with little memory, and
-// reports what it holds. It checks every checksum, computes the state hash from
-// the rows, and compares it with the header's.
-func VerifyCheckpoint(r io.Reader) (CheckpointFile, error) {
-	c, err := NewCheckpointReader(r)
-	if err != nil {
-		return CheckpointFile{}, err
-	}
-	return c.Verify()
-}
-
-// Verify is VerifyCheckpoint for the rest of a file.
+// Verify reads the file to its end, with little memory, and reports what it holds. It checks every checksum, computes the state
+// hash from the rows, and compares it with the header's.
 func (c *CheckpointReader) Verify() (CheckpointFile, error) {
 	schema := c.Header.Schema
 	tables := make([][2]uint64, len(schema.Tables))

@@ -5,17 +5,19 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"io"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
-	"github.com/google/go-cmp/cmp"
-	"pgregory.net/rapid"
 )
 
 // goldenCheckpoint is the magic of a file, and the blocks behind the header: one row,
@@ -211,19 +213,19 @@ func TestVerifyCheckpointFindsEveryFlippedBit(t *testing.T) {
 	s := halfway(t, example(2, 1))
 	defer s.Close()
 	file := oneFile(t)
-	f, err := VerifyCheckpoint(bytes.NewReader(file))
+	f, err := verifyCheckpoint(bytes.NewReader(file))
 	if err != nil || SumHashes(f.Parts...) != s.Hash() || f.Version != 3 || f.Bytes != int64(len(file)) {
 		t.Fatalf("a sound file: %+v, error %v", f, err)
 	}
 	for i := range file {
 		bad := bytes.Clone(file)
 		bad[i] ^= 1 << (i % 8)
-		if _, err := VerifyCheckpoint(bytes.NewReader(bad)); !errors.Is(err, ErrSnapshot) {
+		if _, err := verifyCheckpoint(bytes.NewReader(bad)); !errors.Is(err, ErrSnapshot) {
 			t.Fatalf("bit %d of byte %d flipped: error %v", i%8, i, err)
 		}
 	}
 	for n := range file {
-		if _, err := VerifyCheckpoint(bytes.NewReader(file[:n])); !errors.Is(err, ErrSnapshot) {
+		if _, err := verifyCheckpoint(bytes.NewReader(file[:n])); !errors.Is(err, ErrSnapshot) {
 			t.Fatalf("cut off after %d of %d bytes: error %v", n, len(file), err)
 		}
 	}
@@ -410,7 +412,7 @@ func FuzzCheckpoint(f *testing.F) {
 			return
 		}
 		for _, b := range [][]byte{b, mended(b)} {
-			if _, err := VerifyCheckpoint(bytes.NewReader(b)); err != nil && !errors.Is(err, ErrSnapshot) {
+			if _, err := verifyCheckpoint(bytes.NewReader(b)); err != nil && !errors.Is(err, ErrSnapshot) {
 				t.Fatal(err)
 			}
 			for _, schema := range []Schema{example(2, 1), sketched(1)} {
@@ -478,4 +480,12 @@ func mended(b []byte) []byte {
 		rest = rest[blockHeaderSize+n:]
 	}
 	return b
+}
+
+func verifyCheckpoint(r io.Reader) (CheckpointFile, error) {
+	c, err := NewCheckpointReader(r)
+	if err != nil {
+		return CheckpointFile{}, err
+	}
+	return c.Verify()
 }

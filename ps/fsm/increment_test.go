@@ -167,7 +167,7 @@ func TestBrokenChainsAreRefused(t *testing.T) {
 	}
 	changed := bytes.Clone(f[2])
 	changed[len(changed)/2] ^= 1
-	_, alone := VerifyCheckpoint(bytes.NewReader(f[0]))
+	_, alone := verifyCheckpoint(bytes.NewReader(f[0]))
 	for name, err := range map[string]error{
 		"alone": alone, "without the last base": verifyChain(f[:2]...), "without a link": verifyChain(f[0], f[2]),
 		"out of order": verifyChain(f[1], f[0], f[2]), "with another row in the base": verifyChain(f[0], f[1], mended(changed)),

@@ -114,7 +114,7 @@ func (e *Evaluation) AddDetails(b Scored) error {
 			}
 		}
 		for k, m := range outputs {
-			for r, record := range e.Head.WeightedRecords(k, predictions, b.Truth(0, b.N), b.Samples) {
+			for r, record := range e.Head.Records(k, predictions, b.Truth(0, b.N), b.Samples) {
 				s, at := samples[r], r*e.Head.Width+m.output.At
 				switch own := predictions[at:][:m.output.Size]; {
 				case m.output.Type == model.Multiclass:

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	network "github.com/fathom-train/fathom/compute/model"
+	models "github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -23,7 +23,7 @@ func count(ctx context.Context, known dataset.Inventory, d job.Data, h history, 
 		tasks = append(tasks, newLabelCounts(t, h))
 	}
 	var visit func(*dataset.Batch)
-	if slices.ContainsFunc(d.Tasks, func(t job.Task) bool { return t.Type == network.Regression || t.Type == network.Multiclass }) {
+	if slices.ContainsFunc(d.Tasks, func(t job.Task) bool { return t.Type == models.Regression || t.Type == models.Multiclass }) {
 		var mu sync.Mutex
 		visit = func(b *dataset.Batch) {
 			mu.Lock()

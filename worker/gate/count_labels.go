@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/fathom-train/fathom/compute/kernel"
-	network "github.com/fathom-train/fathom/compute/model"
+	models "github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/report"
@@ -52,9 +52,9 @@ func (c *labelCounts) add(b *dataset.Batch, k int) {
 		s[ofLabels].add(w, float64(label)-float64(c.Mean)) // centered, or the squares of large labels would lose their spread
 		s[ofPositives].count(float64(w * float64(c.Binarized(label))))
 		switch c.Type {
-		case network.Multiclass:
+		case models.Multiclass:
 			s[ofClasses+int(label)].count(w)
-		case network.Regression:
+		case models.Regression:
 			c.addNumber(s, w, float64(label))
 		}
 	}
@@ -81,12 +81,12 @@ func (c *labelCounts) report() report.TaskStats {
 	t := report.TaskStats{Task: c.Name, Labels: c.labels, LabelRate: share(ofPositives).Mean, LabelRateSize: share(ofPositives).Size}
 	switch {
 	case c.labels == 0:
-	case c.Type == network.Multiclass:
+	case c.Type == models.Multiclass:
 		t.Classes = map[string]report.Estimate{}
 		for k, class := range c.Classes {
 			t.Classes[class] = share(ofClasses + k)
 		}
-	case c.Type == network.Regression:
+	case c.Type == models.Regression:
 		t.Numbers = &report.NumberStats{Estimate: c.at(ofLabels).mean(), Min: c.least, Max: c.most, MeanAbsolute: c.at(ofAbsolute).mean().Mean,
 			Logarithm: c.at(ofLogarithms).mean(), Zeros: share(ofZeros), Negatives: share(ofNegatives), Outliers: share(ofOutliers)}
 		t.Numbers.Mean += float64(c.Mean)

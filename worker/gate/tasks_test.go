@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	network "github.com/fathom-train/fathom/compute/model"
+	models "github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -36,7 +36,7 @@ func effect(item, of int) float64 {
 }
 
 func amounts(zeros, tail, shift float64) world {
-	return world{job.Task{Type: network.Regression, Mean: float32(20 + shift), Deviation: 20},
+	return world{job.Task{Type: models.Regression, Mean: float32(20 + shift), Deviation: 20},
 		func(item int) []float32 { return []float32{float32(20*math.Exp(0.7*effect(item, 0)) + shift)} },
 		func(p []float32, r *rand.Rand) float32 {
 			return indicator(r.Float64() >= zeros) * float32((float64(p[0])-shift)*math.Exp(tail*r.NormFloat64())+shift)
@@ -44,7 +44,7 @@ func amounts(zeros, tail, shift float64) world {
 }
 
 func kinds(n int, skew, strength float64) world {
-	w := world{task: job.Task{Type: network.Multiclass}}
+	w := world{task: job.Task{Type: models.Multiclass}}
 	for k := range n {
 		w.task.Classes = append(w.task.Classes, fmt.Sprint("c", k))
 	}
@@ -239,7 +239,7 @@ func TestConcordanceOfTwoLabelsIsTheAUC(t *testing.T) {
 }
 
 func TestASampleWithoutTheTailFailsOnlyAWreckedModel(t *testing.T) {
-	j := &job.Job{Spec: job.Spec{Data: job.Data{Tasks: []job.Task{job.Task{Name: "y", Type: network.Regression}.WithDefaults()}}}}
+	j := &job.Job{Spec: job.Spec{Data: job.Data{Tasks: []job.Task{job.Task{Name: "y", Type: models.Regression}.WithDefaults()}}}}
 	always := func(p float32) *scored {
 		return newScored(j.Head(), slices.Repeat([]float32{p}, 400), slices.Repeat([]float32{0, 2}, 200), nil)
 	}

@@ -59,3 +59,8 @@ func TestALookupFindsTheValuesWithoutARow(t *testing.T) {
 		t.Errorf("%v of %v values lack a row, want %v of %v", m.lack, m.of, lack, of)
 	}
 }
+
+// Lacks reports whether a key that a field had in the last batch has no row.
+func (m *Unknown) Lacks(field int, k shard.Key) bool {
+	return m.last != nil && m.last.fields[field].lacks(k)
+}

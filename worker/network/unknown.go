@@ -76,11 +76,6 @@ func (m *Unknown) Last() *Lookup { return m.last }
 // Fields returns the fields of the model.
 func (m *Unknown) Fields() []job.Field { return m.fields }
 
-// Lacks reports whether a key that a field had in the last batch has no row.
-func (m *Unknown) Lacks(field int, k shard.Key) bool {
-	return m.last != nil && m.last.fields[field].lacks(k)
-}
-
 // Notices says which values have no row, and why that may be.
 func (m *Unknown) Notices() []dataset.Notice {
 	var never, rare []dataset.UnknownValues

@@ -44,7 +44,7 @@ var ErrCacheDamaged = engine.ErrDamaged
 // of STORE/LABEL, or of the working directory of a run, a tuning or a follower. The options may be nil.
 func Open(ctx context.Context, location string, options *Options) (*Model, error) {
 	options = cmp.Or(options, new(Options))
-	e, err := engine.OpenCached(ctx, location, options.TableCache, slog.Default())
+	e, err := engine.Loader{Cache: options.TableCache, Log: slog.Default()}.Open(ctx, location)
 	if err != nil {
 		return nil, err
 	}

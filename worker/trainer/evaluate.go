@@ -70,7 +70,7 @@ func (t *Trainer) measureInto(acc *eval.Accumulator, predictions []float32, b *d
 	if t.net.Head.Retrieval != nil {
 		groups = nil
 	}
-	t.net.Head.MeasureWeighted(acc, predictions, b.Truth(0, b.N), b.Samples, groups)
+	t.net.Head.Measure(acc, predictions, b.Truth(0, b.N), b.Samples, groups)
 }
 
 // pieceRows returns how many rows are pulled at a time. With more, frequent rows are pulled less often.

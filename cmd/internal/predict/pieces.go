@@ -195,7 +195,7 @@ func (s *scoring) record(c *piece, i int) (r record) {
 
 // measure adds a piece to the metrics.
 func (s *scoring) measure(_ int, c *piece) error {
-	s.head.MeasureWeighted(s.block, c.Predictions, c.Truth(0, c.N), c.Samples, c.Groups)
+	s.head.Measure(s.block, c.Predictions, c.Truth(0, c.N), c.Samples, c.Groups)
 	if done := c.rows.Hi - s.first; done%job.EvaluationBlockRows == 0 || c.rows.Hi == s.end {
 		s.blocks.Add(int((done-1)/job.EvaluationBlockRows), s.block)
 		s.block = &eval.Accumulator{}
@@ -256,7 +256,7 @@ func (s *scoring) rankRows(ctx context.Context, lo, hi int64) (*eval.Accumulator
 	}
 	acc, width := &eval.Accumulator{}, len(ranks)/max(1, int(hi-lo))
 	for _, b := range batches {
-		s.head.MeasureWeighted(acc, ranks[:b.N*width], b.Truth(0, b.N), b.Samples, nil)
+		s.head.Measure(acc, ranks[:b.N*width], b.Truth(0, b.N), b.Samples, nil)
 		ranks = ranks[b.N*width:]
 	}
 	return acc, nil

@@ -125,7 +125,7 @@ func (s *scoring) choose(candidates []*Trial, most int, value func(report.Qualit
 			mean[i] = float32((sums[i] + float64(p)) / float64(len(chosen)+1))
 		}
 		acc.Reset()
-		head.MeasureWeighted(acc, mean, s.labels, s.weights, s.groups)
+		head.Measure(acc, mean, s.labels, s.weights, s.groups)
 		return report.Measured(head.Merge(acc))
 	}
 	alone := with(candidates[0])

@@ -14,8 +14,8 @@ func TestLadderSpendsByWorth(t *testing.T) {
 		cfg.Budget.Fraction = fraction
 		s := begin(t, cfg, bitSpace())
 		best, _ := searchBits(t, s)
-		if n := len(s.Trials()); n > 26 || best.Bytes > s.Limit() || float64(best.Bytes) < 0.98*float64(s.Limit()) {
-			t.Errorf("%v: %d candidates, the winner has %d bytes of %d", fraction, n, best.Bytes, s.Limit())
+		if n := len(s.Trials()); n > 26 || best.Bytes > s.limit || float64(best.Bytes) < 0.98*float64(s.limit) {
+			t.Errorf("%v: %d candidates, the winner has %d bytes of %d", fraction, n, best.Bytes, s.limit)
 		}
 		r := s.Report(nil)
 		for i, a := range r.Fields {

@@ -79,8 +79,8 @@ func TestBytesGoWhereTheyTellMost(t *testing.T) {
 	for seed := range uint64(3) {
 		s := begin(t, bitConfig(Guided, seed), bitSpace())
 		best, _ := searchBits(t, s)
-		if s.Limit() != 12*1000*16*4/20 || best.Bytes > s.Limit() || float64(best.Bytes) < 0.97*float64(s.Limit()) {
-			t.Errorf("the winner has %d bytes of %d", best.Bytes, s.Limit())
+		if s.limit != 12*1000*16*4/20 || best.Bytes > s.limit || float64(best.Bytes) < 0.97*float64(s.limit) {
+			t.Errorf("the winner has %d bytes of %d", best.Bytes, s.limit)
 		}
 		one, _ := searchBits(t, begin(t, bitConfig(Uniform, seed), bitSpace()))
 		if best.Score.AUC < one.Score.AUC+0.002 {
@@ -114,8 +114,8 @@ func TestTheBudgetIsSpentWhateverItIsGoodFor(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if best, _ := s.Best(); best.Bytes > s.Limit() || float64(best.Bytes) < 0.95*float64(s.Limit()) {
-		t.Errorf("the winner has %d bytes of %d", best.Bytes, s.Limit())
+	if best, _ := s.Best(); best.Bytes > s.limit || float64(best.Bytes) < 0.95*float64(s.limit) {
+		t.Errorf("the winner has %d bytes of %d", best.Bytes, s.limit)
 	}
 }
 
@@ -130,8 +130,8 @@ func TestPrecisionsAreChosenByThoseWhoCan(t *testing.T) {
 			continue
 		}
 		best, halfWay := searchBits(t, s)
-		if best.Bytes > s.Limit() {
-			t.Errorf("%s: %d bytes, the limit is %d", name, best.Bytes, s.Limit())
+		if best.Bytes > s.limit {
+			t.Errorf("%s: %d bytes, the limit is %d", name, best.Bytes, s.limit)
 		}
 		again, err := Resume(bitConfig(name, 1), bitSpace(), halfWay)
 		if err != nil {

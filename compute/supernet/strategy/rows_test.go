@@ -59,8 +59,8 @@ func TestRowsAreChosenBesideWidths(t *testing.T) {
 			}
 		}
 		best, ok := s.Best()
-		if !ok || best.Parameters > s.Limit() {
-			t.Fatalf("winner %v, %v, limit %d", best, ok, s.Limit())
+		if !ok || best.Parameters > s.limit {
+			t.Fatalf("winner %v, %v, limit %d", best, ok, s.limit)
 		}
 		if searches := slices.Contains([]string{Evolution, Guided, Random, Sensitivity, Ladder}, s.cfg.Strategy); searches != (fewer > 0) {
 			t.Errorf("rows were dropped %d times", fewer)

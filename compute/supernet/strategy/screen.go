@@ -6,12 +6,7 @@ import (
 )
 
 // ScoreRequest is what is to be scored: candidates, on a share of the validation rows.
-type ScoreRequest = Order
-
-// Order is the former name of ScoreRequest.
-//
-// Deprecated: use ScoreRequest.
-type Order struct {
+type ScoreRequest struct {
 	Candidates []Candidate `json:"candidates"`
 	Share      float64     `json:"share"`
 	// Above has for every candidate and table the importance that a row must be above

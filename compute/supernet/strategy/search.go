@@ -120,19 +120,11 @@ func (s *Search) Request(candidates []Candidate) ScoreRequest {
 	return s.space.Request(candidates, s.Share())
 }
 
-// Order is Request.
-//
-// Deprecated: use Request.
-func (s *Search) Order(candidates []Candidate) ScoreRequest { return s.Request(candidates) }
-
 // Generation is the number of the generation under way, from 1.
 func (s *Search) Generation() int { return s.generation }
 
 // Space returns the space.
 func (s *Search) Space() Space { return s.space }
-
-// Limit is the budget in parameters, or in bytes where the space has RowBytes.
-func (s *Search) Limit() int64 { return s.limit }
 
 // Tell takes the scores of what Ask returns, in that order.
 func (s *Search) Tell(scores []Score) error {

@@ -133,12 +133,12 @@ func TestCandidatesKeepTheBudgetAndComeOnce(t *testing.T) {
 				t.Errorf("candidate %v has %d parameters, reported %d", tr.Candidate, s.Space().Parameters(tr.Candidate), tr.Parameters)
 			}
 			probes := cfg.Strategy == Sensitivity || cfg.Strategy == Ladder || cfg.SeedSensitivity
-			if tr.Parameters > s.Limit() && !(probes && tr.Generation == 1) {
-				t.Errorf("candidate %v has %d parameters, the limit is %d", tr.Candidate, tr.Parameters, s.Limit())
+			if tr.Parameters > s.limit && !(probes && tr.Generation == 1) {
+				t.Errorf("candidate %v has %d parameters, the limit is %d", tr.Candidate, tr.Parameters, s.limit)
 			}
 		}
-		if best, ok := s.Best(); !ok || best.Parameters > s.Limit() {
-			t.Errorf("the winner %v has %d parameters, the limit is %d", best.Candidate, best.Parameters, s.Limit())
+		if best, ok := s.Best(); !ok || best.Parameters > s.limit {
+			t.Errorf("the winner %v has %d parameters, the limit is %d", best.Candidate, best.Parameters, s.limit)
 		}
 	})
 }

@@ -199,13 +199,6 @@ func (s Space) Precisions(c Candidate) []string {
 // all is below every importance.
 const all = -1
 
-// Order is Request.
-//
-// Deprecated: use Request.
-func (s Space) Order(candidates []Candidate, share float64) ScoreRequest {
-	return s.Request(candidates, share)
-}
-
 // Request is what workers are told to score.
 func (s Space) Request(candidates []Candidate, share float64) ScoreRequest {
 	o := ScoreRequest{Share: share, Clusters: s.Clusters}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,12 +17,6 @@ import (
 
 // ErrDamaged is wrapped by the errors of a model whose table cache is damaged. Opening the model again repairs the cache.
 var ErrDamaged = mapped.ErrDamaged
-
-// OpenCached is Open, but maps the tables from files in a directory, so that they need not fit into memory. It builds the
-// files that are missing. With an empty dir, it is Open.
-func OpenCached(ctx context.Context, location, dir string, log *slog.Logger) (*Model, error) {
-	return Loader{Cache: dir, Log: log}.Open(ctx, location)
-}
 
 func (l Loader) openCached(ctx context.Context, location string, dir mapped.Dir, before *tables) (*Model, error) {
 	c := &cache{dir: dir, closed: make(chan struct{})}

@@ -16,7 +16,8 @@ type Loader struct {
 	Before *Model
 	// Listed says that ReplaceCatalog or ShareCatalog follows, so the artifact's own items get no vectors.
 	Listed bool
-	// Cache and Log are those of OpenCached.
+	// Cache is a directory from whose files the tables are mapped, so that they need not fit into memory. Missing files are built,
+	// and Log is told of that. With an empty Cache, the tables are read into memory.
 	Cache string
 	Log   *slog.Logger
 }

@@ -64,3 +64,16 @@ data: {format: csv, train: [train.csv], fields: [{name: id}]}, model: {name: fm,
 		}
 	}
 }
+
+// bytes is the memory that rows take.
+func (r *rows) bytes() int { return bucketBytes*int(r.homes) + 4*len(r.others) }
+
+// bytes is the memory of all tables.
+func (t *tables) bytes() (n int) {
+	for _, p := range t.all {
+		for _, r := range append(p.own(), p.rows) {
+			n += r.bytes()
+		}
+	}
+	return n
+}

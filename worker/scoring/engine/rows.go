@@ -140,9 +140,6 @@ func (r *rows) rest(row int32) []float32 {
 	return r.others[int(row)*(r.width-1) : (int(row)+1)*(r.width-1)]
 }
 
-// bytes is the memory that rows take.
-func (r *rows) bytes() int { return bucketBytes*int(r.homes) + 4*len(r.others) }
-
 const bucketBytes = 64
 
 var _ [bucketBytes]byte = [unsafe.Sizeof(bucket{})]byte{}

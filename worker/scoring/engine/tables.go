@@ -169,16 +169,6 @@ func (t *tables) has(at int, k shard.Key) bool {
 	return t.all[at].has(k)
 }
 
-// bytes is the memory of all tables.
-func (t *tables) bytes() (n int) {
-	for _, p := range t.all {
-		for _, r := range append(p.own(), p.rows) {
-			n += r.bytes()
-		}
-	}
-	return n
-}
-
 // pack encodes weights into a row. They are already rounded to the table's precision.
 func (p *packed) pack(row, weights []float32) {
 	for _, c := range p.columns {

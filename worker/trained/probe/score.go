@@ -76,7 +76,7 @@ func NewScore(head *model.Head, predictions, labels []float32, weights ...float3
 	width := len(predictions) / max(1, n)
 	measure := func(lo, hi int) *eval.Accumulator {
 		block := &eval.Accumulator{}
-		head.MeasureWeighted(block, predictions[lo*width:hi*width], labels[lo*len(tasks):hi*len(tasks)], weights[min(lo, len(weights)):], nil)
+		head.Measure(block, predictions[lo*width:hi*width], labels[lo*len(tasks):hi*len(tasks)], weights[min(lo, len(weights)):], nil)
 		return block
 	}
 	var blocks []*eval.Accumulator // those of workers and of predict, so that the log loss has the same bits
@@ -86,7 +86,7 @@ func NewScore(head *model.Head, predictions, labels []float32, weights ...float3
 	s := scoreOf(head.Merge(blocks...))
 	s.part = func(i, parts int) eval.Result { return head.Merge(measure(i*n/parts, (i+1)*n/parts)) }
 	if head.Plain || n == 0 {
-		for _, r := range head.WeightedRecords(0, predictions, labels, weights) {
+		for _, r := range head.Records(0, predictions, labels, weights) {
 			s.add(r)
 		}
 		return s
@@ -99,7 +99,7 @@ func NewScore(head *model.Head, predictions, labels []float32, weights ...float3
 	for k, t := range tasks {
 		own := scoreOf(s.Result.Parts[k])
 		own.share, s.Tasks = float64(t.Weight)/total, append(s.Tasks, own)
-		for i, r := range head.WeightedRecords(k, predictions, labels, weights) {
+		for i, r := range head.Records(k, predictions, labels, weights) {
 			own.add(r)
 			s.Losses[i] += own.share * r.Loss * float64(r.Weight) * float64(n) / own.Result.Weight
 		}

@@ -1,6 +1,7 @@
 package blend
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"strings"
@@ -23,10 +24,7 @@ func TestEachSourceGetsItsItemsIntoTheList(t *testing.T) {
 	}}
 	counted.Span = &events.Span{To: 1}
 	counted.Items[4].Companions = []events.Neighbor{{Item: 3, Share: 0.5}, {Item: 0, Share: 0.2}}
-	counts, err := counted.Counts()
-	if err != nil {
-		t.Fatal(err)
-	}
+	counts := countsOf(t, counted)
 	index := nearest.New([]float32{0, 1, 0, 1, 1, 0, 0, 1, 0, 1}, 2)
 	b := New(job.Data{Rules: job.RulesDefault}, counts, index, func(place int) string { return catalog[place : place+1] })
 	for _, c := range []struct {
@@ -97,4 +95,18 @@ func TestQuickLogHasFiveDecimals(t *testing.T) {
 			t.Fatalf("the logarithm of %v is given as %v", x, got)
 		}
 	}
+}
+
+// countsOf returns what a reader of the counts file gets.
+func countsOf(t *testing.T, counted events.Counted) *events.Counts {
+	t.Helper()
+	var file bytes.Buffer
+	if err := counted.Write(&file); err != nil {
+		t.Fatal(err)
+	}
+	counts, err := events.ParseCounts(file.Bytes())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return counts
 }

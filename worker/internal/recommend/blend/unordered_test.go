@@ -17,10 +17,7 @@ func TestWithoutATimeTheOrderOfAHistoryDoesNotCount(t *testing.T) {
 	counted := events.Counted{Span: &events.Span{From: -1 << 60}, Items: []events.Item{
 		item("a", events.Neighbor{Item: 2, Share: 0.5}), item("b", events.Neighbor{Item: 3, Share: 0.45}), item("c"), item("d"),
 	}}
-	counts, err := counted.Counts()
-	if err != nil {
-		t.Fatal(err)
-	}
+	counts := countsOf(t, counted)
 	index := nearest.New([]float32{0, 1, 0, 1, 0, 1, 0, 1}, 2)
 	b := New(job.Data{Rules: job.RulesDefault}, counts, index, func(place int) string { return catalog[place : place+1] })
 	list := func(history ...int32) []nearest.Hit {

@@ -198,7 +198,7 @@ func (w *piece) count(ctx context.Context, step int) error {
 	if err := counted.findNeighbors(ctx, links, wanted); err != nil {
 		return err
 	}
-	return w.Folder.create(ctx, name, counted.write)
+	return w.Folder.create(ctx, name, counted.Write)
 }
 
 // findNeighbors adds up those of the wanted items. Predecessors count half.

@@ -1,9 +1,7 @@
 package events
 
 import (
-	"bytes"
 	"encoding/binary"
-	"errors"
 	"io"
 	"iter"
 	"math"
@@ -57,7 +55,8 @@ func appendNeighbors(b []byte, all []Neighbor) []byte {
 	return b
 }
 
-func (c *Counted) write(w io.Writer) error {
+// Write writes a counts file, which ParseCounts reads.
+func (c *Counted) Write(w io.Writer) error {
 	b := binary.AppendUvarint(nil, uint64(len(c.Actions)))
 	for _, action := range c.Actions {
 		b = appendText(b, action)
@@ -88,14 +87,6 @@ func (c *Counted) write(w io.Writer) error {
 	return err
 }
 
-// Counts returns what a reader of the file gets.
-func (c *Counted) Counts() (*Counts, error) {
-	var file bytes.Buffer
-	written := c.write(&file)
-	read, err := parseCounts(file.Bytes())
-	return read, errors.Join(written, err)
-}
-
 // Counts is a file of Counted. It stays encoded, which takes the least memory and gives the garbage collector nothing to scan.
 // Items are known by their numbers, from 0 on.
 type Counts struct {
@@ -112,8 +103,8 @@ type Counts struct {
 // The sizes of one count, of those that follow an id, and of an item's Trend.
 const countBytes, ownBytes, trendBytes = 4, 3 * countBytes, len(HalfLives) * countBytes
 
-// parseCounts keeps the file.
-func parseCounts(file []byte) (*Counts, error) {
+// ParseCounts checks the bytes of a counts file, and keeps them.
+func ParseCounts(file []byte) (*Counts, error) {
 	d := decoder{rest: file}
 	c := &Counts{Actions: make([]string, d.length()), file: file}
 	for i := range c.Actions {

@@ -320,13 +320,15 @@ func TestAnotherSpellingOfAnActionIsRefused(t *testing.T) {
 
 func FuzzFiles(f *testing.F) {
 	var counts bytes.Buffer
-	must(0, (&Counted{[]string{""}, []Item{{ID: "a", Total: 1, Neighbors: []Neighbor{{0, 0.5}}, Companions: []Neighbor{{0, 0.25}}}}, &Span{1, 2}}).write(&counts))
+	must(0, (&Counted{[]string{""}, []Item{{ID: "a", Total: 1, Neighbors: []Neighbor{{0, 0.5}}, Companions: []Neighbor{{0, 0.25}}}}, &Span{1, 2}}).Write(&counts))
 	f.Add(counts.Bytes(), appendUser(nil, 7, []Event{{Time: -5}, {Time: 9, Newest: true}}))
 	f.Fuzz(func(t *testing.T, counts, file []byte) {
-		c, err := parseCounts(counts)
+		c, err := ParseCounts(counts)
 		if err == nil {
 			items := itemsOf(c)
-			if again := itemsOf(must((&Counted{c.Actions, items, c.Span}).Counts())); !reflect.DeepEqual(again, items) {
+			var file bytes.Buffer
+			must(0, (&Counted{c.Actions, items, c.Span}).Write(&file))
+			if again := itemsOf(must(ParseCounts(file.Bytes()))); !reflect.DeepEqual(again, items) {
 				t.Errorf("%v is read back as %v", items, again)
 			}
 		}

@@ -99,7 +99,7 @@ func LoadCounts(ctx context.Context, of *artifact.About, name string) (*Counts, 
 	if err != nil {
 		return nil, err
 	}
-	return parseCounts(content)
+	return ParseCounts(content)
 }
 
 var errComplete = errors.New("other workers have completed the records")

@@ -226,7 +226,7 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	for _, row := range append(catalog.Rows, catalog.Columns, d.TowerColumns(true), d.TowerColumns(false)) {
 		fmt.Fprint(sum, unicode15.Escape(fmt.Sprintf("%q", row)))
 	}
-	if err := names.write(sum); err != nil {
+	if err := names.Write(sum); err != nil {
 		return err
 	}
 	// A job that e942a15f or ea20514e has begun names its folder by the first parts of the digest.
@@ -241,7 +241,7 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 		return inputError("the events or the catalog are not those that the job began with: restore them, or begin a new job without spec.data.events.digest")
 	}
 	at.Folder.Location = Location(p.Job, at.Folder.Digest)
-	if err := at.Folder.create(ctx, namesFile, names.write); err != nil {
+	if err := at.Folder.create(ctx, namesFile, names.Write); err != nil {
 		return err
 	}
 	if err := at.Folder.create(ctx, aboutFile, About{&at.Span, removed}.write); err != nil {
