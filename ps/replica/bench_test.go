@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/ps/wire"
 )
 
@@ -78,5 +79,5 @@ func BenchmarkFailover(b *testing.B) {
 		b.StartTimer()
 	}
 	b.ReportMetric(slices.Max(times), "worst-ms")
-	b.ReportMetric(median(times), "median-ms")
+	b.ReportMetric(eval.Median(times), "median-ms")
 }

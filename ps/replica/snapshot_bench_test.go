@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/ps/fsm"
@@ -137,10 +138,10 @@ func BenchmarkSnapshot(b *testing.B) {
 		longest = append(longest, 1e3*worst.Seconds())
 		loads = append(loads, s.load())
 	}
-	b.ReportMetric(median(losses), "%-slower")
-	b.ReportMetric(median(took), "s/snapshot")
-	b.ReportMetric(median(longest), "longest-step-ms")
-	b.ReportMetric(median(loads), "s/load")
+	b.ReportMetric(eval.Median(losses), "%-slower")
+	b.ReportMetric(eval.Median(took), "s/snapshot")
+	b.ReportMetric(eval.Median(longest), "longest-step-ms")
+	b.ReportMetric(eval.Median(loads), "s/load")
 	b.ReportMetric(float64(s.g.snaps.size.Load())/1e6, "MB")
 }
 
@@ -162,9 +163,4 @@ func (s *shardBench) load() float64 {
 		s.b.Fatal(err)
 	}
 	return time.Since(start).Seconds()
-}
-
-func median(v []float64) float64 {
-	v = slices.Sorted(slices.Values(v))
-	return v[len(v)/2]
 }

@@ -84,14 +84,8 @@ func TestRunPrintsALineForEveryMeasurement(t *testing.T) {
 	}
 }
 
-func TestMedianAndRates(t *testing.T) {
+func TestRates(t *testing.T) {
 	t.Parallel()
-	if got := []float64{median([]float64{3, 1, 2}), median([]float64{4, 1, 2, 3}), median([]float64{5})}; !cmp.Equal(got, []float64{2, 2.5, 5}) {
-		t.Errorf("medians %v", got)
-	}
-	if !math.IsNaN(median([]float64{1, math.NaN()})) || !math.IsNaN(median(nil)) {
-		t.Error("a median of what is not known")
-	}
 	var out bytes.Buffer
 	b := &bencher{JSON: true, Out: &out, kind: "k"}
 	all := []repeat{{work: 10, wall: 2, cpu: 1, others: 0.5}, {work: 10, wall: 5, cpu: 2, others: 0.5}}

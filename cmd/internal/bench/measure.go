@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/text/show"
@@ -209,8 +210,8 @@ func (b *bencher) report(c benchCase, all []repeat) error {
 		m.WallSeconds += r.wall
 	}
 	m.Min, m.Max = slices.Min(values), slices.Max(values)
-	m.Median, m.PerCPU = median(values), median(perCPU)
-	if o := median(others); !math.IsNaN(o) {
+	m.Median, m.PerCPU = eval.Median(values), eval.Median(perCPU)
+	if o := eval.Median(others); !math.IsNaN(o) {
 		m.Others = &o
 	}
 	return b.emit(m)
@@ -254,15 +255,6 @@ func (b *bencher) endTable() error {
 	b.table = nil
 	_, err := fmt.Fprint(b.Out, strings.Join(show.Columns("lrlrrrrrl", rows), "\n"), "\n\n")
 	return err
-}
-
-// median returns the middle one of the values, NaN if one is.
-func median(values []float64) float64 {
-	s := slices.Sorted(slices.Values(values))
-	if len(s) == 0 || math.IsNaN(s[0]) { // NaN sorts first
-		return math.NaN()
-	}
-	return (s[(len(s)-1)/2] + s[len(s)/2]) / 2
 }
 
 // significant rounds to six digits, more than any of this is good for.

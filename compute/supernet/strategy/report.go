@@ -147,7 +147,7 @@ func (s *Search) Report(survey *Survey) Report {
 				of.Planted = &survey.Planted[f]
 			}
 			if g := survey.Tables[f].Gram; len(g) > 0 {
-				of.EffectiveRank = EffectiveRank(Spectrum(g))
+				of.EffectiveRank = EffectiveRank(spectrum(g))
 			}
 		}
 		r.Fields = append(r.Fields, of)

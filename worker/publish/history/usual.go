@@ -33,18 +33,13 @@ func reference(d report.Day, before []report.Day) (days []report.Day) {
 	return days
 }
 
-func median(values []float64) float64 {
-	values = slices.Sorted(slices.Values(values))
-	return float64((values[(len(values)-1)/2] + values[len(values)/2]) / 2)
-}
-
 // usualAUC returns the median, and the lowest AUC of a day that neither the variation of the days nor chance explains.
 func usualAUC(d report.Day, days []report.Day) (middle, floor float64) {
 	var values []float64
 	for _, b := range days {
 		values = append(values, float64(b.AUC))
 	}
-	middle = median(values)
+	middle = eval.Median(values)
 	for i, v := range values {
 		values[i] = math.Abs(v - middle)
 	}
@@ -52,7 +47,7 @@ func usualAUC(d report.Day, days []report.Day) (middle, floor float64) {
 	if rate := d.MeanLabel; rate != nil && d.Samples > 0 && *rate > 0 && *rate < 1 {
 		chance = 1 / math.Sqrt(12*float64(d.Samples)*(*rate)*(1-*rate))
 	}
-	return middle, middle - max(0.01, wide*median(values), 3*chance)
+	return middle, middle - max(0.01, wide*eval.Median(values), 3*chance)
 }
 
 // unusual remarks on a drop of the AUC that is too small for the gate, which judges all else.
