@@ -79,7 +79,7 @@ func (s *Server) host(ctx context.Context) error {
 			wanted[keyOf(o)] = o
 		}
 		s.closeUnwanted(wanted)
-		s.estate.settle(order.GetGroups(), time.Now())
+		s.retained.settle(order.GetGroups(), time.Now())
 		s.hostAll(ctx, wanted)
 		if ctx.Err() != nil {
 			return nil
@@ -104,7 +104,7 @@ func (s *Server) closeUnwanted(wanted map[groupKey]*proto.GroupOrder) {
 		s.mu.Lock()
 		delete(s.groups, key)
 		s.mu.Unlock()
-		h.bequeaths.Store(h.failure() == nil)
+		h.retainState.Store(h.failure() == nil)
 		if err := h.close(); err != nil {
 			s.cfg.Logger.Warn("close group", "group", h.name, "error", err)
 		}

@@ -44,8 +44,8 @@ type hostedGroup struct {
 	served atomic.Bool
 	// opening is GroupReport.opening.
 	opening atomic.Uint64
-	// bequeaths says that the state goes to the server's estate when the replica is closed.
-	bequeaths atomic.Bool
+	// retainState says that the state goes to Server.retained when the replica is closed.
+	retainState atomic.Bool
 
 	relay relay.Relay
 
@@ -179,8 +179,8 @@ func (h *hostedGroup) start(ctx context.Context) (*replica.Group, []byte, error)
 	}
 	cfg.Load = func(into *fsm.State, snapshot io.Reader) error { return seed.load(ctx, into, snapshot) }
 	cfg.OnClose = func(state *fsm.State) {
-		if h.bequeaths.Load() {
-			s.estate.put(keysOf(o), state.Detach())
+		if h.retainState.Load() {
+			s.retained.put(keysOf(o), state.Detach())
 		}
 	}
 	if s.cfg.Tracer != nil {

@@ -55,8 +55,8 @@ type Server struct {
 	disk         disk
 	snapshotting *semaphore.Weighted
 	// wake tells the host loop to look again; capacity 1.
-	wake   chan struct{}
-	estate estate
+	wake     chan struct{}
+	retained retainedShards
 
 	// mu guards what follows.
 	mu     sync.RWMutex
@@ -203,7 +203,7 @@ func (s *Server) shut() error {
 	s.mu.Unlock()
 	errs := make([]error, len(open))
 	parallel.For(len(open), len(open), func(_, i int) { errs[i] = open[i].close() })
-	s.estate.close()
+	s.retained.close()
 	return errors.Join(errors.Join(errs...), s.mux.Close(), s.unlock())
 }
 

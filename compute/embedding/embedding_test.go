@@ -408,7 +408,7 @@ func TestATableWithoutEmbeddingsHasNoWidthInItsName(t *testing.T) {
 	x, other := Named{Name: "x"}, Named{Name: "x.1"}
 	x.Column(model.Linear, 1)
 	other.Column(model.Linear, 1)
-	if got := Heir(x, []Named{other}); got != -1 {
+	if got := Successor(x, []Named{other}); got != -1 {
 		t.Errorf("the rows of x go to table %d, that of x.1", got)
 	}
 }
@@ -443,7 +443,7 @@ func TestHeirOfATable(t *testing.T) {
 		for _, name := range c.tables {
 			tables = append(tables, table(name))
 		}
-		if got := Heir(table(c.of), tables); got != c.want {
+		if got := Successor(table(c.of), tables); got != c.want {
 			t.Errorf("%s goes to table %d of %v, want %d", c.of, got, c.tables, c.want)
 		}
 	}

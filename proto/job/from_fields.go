@@ -57,7 +57,7 @@ func newLineage(before, j *Job) (l lineage, err error) {
 		tables = append(tables, embedding.Named{Name: t.Name, Width: t.EmbeddingWidth()})
 	}
 	for _, t := range l.old.Tables {
-		l.heirs = append(l.heirs, embedding.Heir(embedding.Named{Name: t.Name, Width: t.EmbeddingWidth()}, tables))
+		l.heirs = append(l.heirs, embedding.Successor(embedding.Named{Name: t.Name, Width: t.EmbeddingWidth()}, tables))
 	}
 	return l, nil
 }

@@ -132,7 +132,7 @@ func (i Inherited) String() string {
 	return "continues"
 }
 
-// Inherit compares the model of a source with that of a job. It is what ps/fsm.Heir does.
+// Inherit compares the model of a source with that of a job. It is what ps/fsm.WarmStartBuilder does.
 func (s *Source) Inherit(job Schema) (all []Inherited) {
 	same := func(a, b json.RawMessage) bool { return !s.Artifact && optimizerName(a) == optimizerName(b) }
 	var tables []embedding.Named
@@ -140,7 +140,7 @@ func (s *Source) Inherit(job Schema) (all []Inherited) {
 		tables = append(tables, t.named())
 	}
 	for to, t := range job.Tables {
-		at := slices.IndexFunc(s.Schema.Tables, func(o Table) bool { return embedding.Heir(o.named(), tables) == to })
+		at := slices.IndexFunc(s.Schema.Tables, func(o Table) bool { return embedding.Successor(o.named(), tables) == to })
 		for _, c := range t.Columns {
 			part := Inherited{Name: t.Name + " " + c.Name, Of: c.Width}
 			if at >= 0 {
@@ -161,7 +161,7 @@ func (s *Source) Inherit(job Schema) (all []Inherited) {
 		all = append(all, part)
 	}
 	for _, t := range s.Schema.Tables {
-		if embedding.Heir(t.named(), tables) < 0 {
+		if embedding.Successor(t.named(), tables) < 0 {
 			all = append(all, Inherited{Name: t.Name, Gone: true})
 		}
 	}

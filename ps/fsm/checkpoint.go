@@ -155,7 +155,7 @@ type CheckpointReader struct {
 	// An incremental file is read with its bases, or by somebody who takes the keys that have left.
 	chain *chain
 	gone  func(checkpointPart)
-	// held, unless it is nil, has the parts in the place of a file: see Heir.Drain.
+	// held, unless it is nil, has the parts in the place of a file: see WarmStartBuilder.Drain.
 	held func() (checkpointPart, error)
 }
 

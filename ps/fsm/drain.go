@@ -11,7 +11,7 @@ import (
 
 // Drain is TakeOver for a job with any tables, as in the final stage of a model whose rows were updated at every step. The rows
 // go through Add, as those of the state's file would. The state is of no use afterwards.
-func (h *Heir) Drain(ctx context.Context, from *State) error {
+func (builder *WarmStartBuilder) Drain(ctx context.Context, from *State) error {
 	from.mu.Lock()
 	defer from.mu.Unlock()
 	old := from.model
@@ -31,7 +31,7 @@ func (h *Heir) Drain(ctx context.Context, from *State) error {
 		}
 		return p, ctx.Err()
 	}
-	return h.Add(c, old.factors)
+	return builder.Add(c, old.factors)
 }
 
 // drain yields the rows and the tensors in the order of a checkpoint file.

@@ -27,7 +27,7 @@ func TestADrainedStateIsThatOfItsCheckpoint(t *testing.T) {
 		read := inherit(t, stage(6), 6, old.files(t), 1)
 		defer read.close()
 
-		h, err := NewHeir(stage(6), 6, allKeys)
+		h, err := NewWarmStartBuilder(stage(6), 6, allKeys)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,8 +11,8 @@ import (
 
 // Forget evicts the rows that were last seen before a step, except those of the ascending keys lasting. Unless fade is 0,
 // it multiplies all counts by that.
-func (h *Heir) Forget(before uint64, lasting []shard.Key, fade float32) {
-	for _, t := range h.model.tables {
+func (builder *WarmStartBuilder) Forget(before uint64, lasting []shard.Key, fade float32) {
+	for _, t := range builder.model.tables {
 		t.table.EvictUnseen(before, lasting)
 		if schema := t.table.Schema(); fade > 0 && schema.Sums() {
 			t.table.Scale(fade)
@@ -22,10 +22,10 @@ func (h *Heir) Forget(before uint64, lasting []shard.Key, fade float32) {
 
 // AddAges dates the rows back by a file of another model. If n of the ascending marks lie before the step at which that model
 // last saw a value, its row counts as seen at step n. Values that are newer than all marks stay as they are.
-func (h *Heir) AddAges(c *CheckpointReader, marks []uint64) error {
+func (builder *WarmStartBuilder) AddAges(c *CheckpointReader, marks []uint64) error {
 	tables := c.Header.Schema.Tables
 	rows := func(which int, from *table.Table, block []byte) error {
-		to := h.heirOf(tables[which%len(tables)])
+		to := builder.successorOf(tables[which%len(tables)])
 		if to != nil && which >= len(tables) {
 			to = to.Waiting()
 		}

@@ -26,7 +26,7 @@ func chainOf(files [][]byte) (*CheckpointReader, error) {
 
 // sparse is a model with so many rows that a few steps change less than half of them.
 func sparse(t rapid.TB, schema Schema) *cutModel {
-	h, err := NewHeir(schema, 0, allKeys)
+	h, err := NewWarmStartBuilder(schema, 0, allKeys)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func sparse(t rapid.TB, schema Schema) *cutModel {
 // in its place if it has to be a full one.
 func continued(t rapid.TB, c *cutModel, schema Schema, steps uint64, files [][]byte) (*cutModel, [][]byte) {
 	version, _ := c.states[0].Version()
-	h, err := NewHeir(schema, version, allKeys)
+	h, err := NewWarmStartBuilder(schema, version, allKeys)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,7 +191,7 @@ func TestChangedTablesAreNotTakenOver(t *testing.T) {
 	} {
 		schema := example(2, 0)
 		change(&schema)
-		h, err := NewHeir(schema, 1, allKeys)
+		h, err := NewWarmStartBuilder(schema, 1, allKeys)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -27,47 +27,47 @@ func (s *State) Adopt(from *State) {
 
 // TakeOver is Add for the state that the only file of the shard was written from: its rows are moved, not copied. It
 // does nothing and reports false unless the job's tables continue its own. The state is of no use afterwards.
-func (h *Heir) TakeOver(from *State) bool {
+func (builder *WarmStartBuilder) TakeOver(from *State) bool {
 	from.mu.Lock()
 	defer from.mu.Unlock()
 	old := from.model
-	if old == nil || !h.model.schema.continues(old.schema) {
+	if old == nil || !builder.model.schema.continues(old.schema) {
 		return false
 	}
 	old.wake()
-	h.factors = old.factors
-	for i, t := range h.model.tables {
+	builder.factors = old.factors
+	for i, t := range builder.model.tables {
 		t.table.TakeOver(old.tables[i].table)
 	}
 	for _, d := range old.dense {
-		h.AddTensor(d.schema, d.data)
+		builder.AddTensor(d.schema, d.data)
 	}
 	return true
 }
 
 // Track lets the state's checkpoints be incremental to the file, with the state hash since, that has all rows taken
 // over so far. It does nothing unless the job's tables continue those of that file.
-func (h *Heir) Track(since string) {
-	if h.converted {
+func (builder *WarmStartBuilder) Track(since string) {
+	if builder.converted {
 		return
 	}
-	h.model.since = base{since, h.factors}
-	for _, t := range h.model.tables {
+	builder.model.since = base{since, builder.factors}
+	for _, t := range builder.model.tables {
 		t.table.Track()
 	}
 }
 
 // Amend is Track for rows that were taken over from an incremental file, which is given without its bases. The state's
 // checkpoints then have that file's changes too, and are incremental to the same base.
-func (h *Heir) Amend(c *CheckpointReader) error {
+func (builder *WarmStartBuilder) Amend(c *CheckpointReader) error {
 	increment := c.Header.Increment
-	if h.converted || increment == nil {
+	if builder.converted || increment == nil {
 		return nil
 	}
-	h.factors = increment.Factors
-	h.Track(increment.Since)
+	builder.factors = increment.Factors
+	builder.Track(increment.Since)
 	tableOf := func(which int) *table.Table {
-		tables := h.model.tables
+		tables := builder.model.tables
 		if which >= len(tables) {
 			return tables[which-len(tables)].table.Waiting()
 		}

@@ -22,7 +22,7 @@ func begin(t *testing.T, schema Schema, version uint64, files [][]byte, shards i
 	t.Helper()
 	c := newCut(schema, shards)
 	for at, s := range c.m.Shards {
-		h, err := NewHeir(c.part(at), version, s.Range)
+		h, err := NewWarmStartBuilder(c.part(at), version, s.Range)
 		if err != nil {
 			t.Fatal(err)
 		}

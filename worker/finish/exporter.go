@@ -223,10 +223,10 @@ func (x *Exporter) Judge(ctx context.Context, e *proto.RemoteTask, elsewhere boo
 }
 
 // Compare scores a task's retrained model against the model that its update continues. elsewhere is as for Judge.
-func (x *Exporter) Compare(ctx context.Context, e *proto.RemoteTask, elsewhere bool) (gate.Contest, error) {
+func (x *Exporter) Compare(ctx context.Context, e *proto.RemoteTask, elsewhere bool) (gate.Comparison, error) {
 	update, err := job.FromJSON(e.GetContest())
 	if err != nil {
-		return gate.Contest{}, err
+		return gate.Comparison{}, err
 	}
 	update.Spec.Data.Root = cmp.Or(x.DataRoot, update.Spec.Data.Root)
 	return gate.Compare(ctx, update, e.GetCheckpoint(), elsewhere)

@@ -77,7 +77,7 @@ func (p *Publisher) CompareCorrected(ctx context.Context, models string, update 
 	return c.Wins || c.Close, c.Scores, err
 }
 
-func (p *Publisher) contest(ctx context.Context, models string, update *job.Job, checkpoint string) (gate.Contest, error) {
+func (p *Publisher) contest(ctx context.Context, models string, update *job.Job, checkpoint string) (gate.Comparison, error) {
 	e := &proto.RemoteTask{Kind: proto.RemoteTask_KIND_COMPARE_MODELS, Checkpoint: checkpoint, Models: models, Contest: update.JSON()}
 	p.dispatcher.Load().Delegate(ctx, e)
 	c, err := p.exporter.Compare(ctx, e, false)

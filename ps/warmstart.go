@@ -17,36 +17,35 @@ import (
 	"github.com/fathom-train/fathom/shard"
 )
 
-// inherit builds the state in which a shard begins that goes on from another job's model, from
-// vectors of files, or from both.
+// inherit builds a shard's first state in a warm start: from another job's model, from files of pretrained vectors, or from both.
 func (s *Server) inherit(ctx context.Context, from *proto.RestoreSource, schema fsm.Schema, keys shard.Range) (*fsm.State, error) {
-	h, err := fsm.NewHeir(schema, from.GetVersion(), keys)
+	builder, err := fsm.NewWarmStartBuilder(schema, from.GetVersion(), keys)
 	if err != nil {
 		return nil, err
 	}
-	defer h.Close()
+	defer builder.Close()
 	switch {
 	case from.GetLocation() == "":
 	case from.GetArtifact():
-		err = inheritArtifact(ctx, from, h)
+		err = inheritArtifact(ctx, from, builder)
 	default:
-		err = s.inheritCheckpoint(ctx, from, schema, keys, h)
+		err = s.inheritCheckpoint(ctx, from, schema, keys, builder)
 	}
 	if err == nil && len(from.GetForgetFor()) > 0 {
-		err = forget(ctx, from.GetForgetFor(), keys, h)
+		err = forget(ctx, from.GetForgetFor(), keys, builder)
 	}
 	if err == nil && len(from.GetVectors()) > 0 {
-		err = s.inheritVectors(ctx, from.GetVectors(), h)
+		err = s.inheritVectors(ctx, from.GetVectors(), builder)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return h.Finish(seedIndex), nil
+	return builder.Finish(seedIndex), nil
 }
 
 // inheritCheckpoint takes over what belongs to the shard: from the state that this server still holds, if that is the
 // checkpoint's, or else from the files that have its keys or its tensors.
-func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSource, schema fsm.Schema, keys shard.Range, h *fsm.Heir) (err error) {
+func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSource, schema fsm.Schema, keys shard.Range, builder *fsm.WarmStartBuilder) (err error) {
 	b, m, err := openCheckpoint(ctx, from)
 	if err != nil {
 		return err
@@ -56,7 +55,7 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 	if len(earlier) == 0 {
 		earlier = m.Spec
 	}
-	if err := s.reshape(ctx, h, b, m.StateHash, earlier, from.GetRearrangeFor()); err != nil {
+	if err := s.reshape(ctx, builder, b, m.StateHash, earlier, from.GetRearrangeFor()); err != nil {
 		return err
 	}
 	wanted := map[uint32]bool{}
@@ -68,15 +67,15 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 	})
 	same := len(files) == 1 && files[0].Lo == uint64(keys.Lo) && files[0].Hi == uint64(keys.Hi)
 	taken := false
-	if held := s.estate.take(keys); held != nil {
+	if held := s.retained.take(keys); held != nil {
 		taken = same && fmt.Sprintf("%x", held.Hash()) == files[0].Hash
-		if taken && (h.Reshape != nil || !h.TakeOver(held)) {
-			err = h.Drain(ctx, held)
+		if taken && (builder.Reshape != nil || !builder.TakeOver(held)) {
+			err = builder.Drain(ctx, held)
 		}
 		held.Close()
 	}
 	if !taken {
-		err = inheritFiles(ctx, b, files, h)
+		err = inheritFiles(ctx, b, files, builder)
 	}
 	if err != nil {
 		return err
@@ -87,17 +86,17 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 	if from.GetChained() {
 		s.cfg.Logger.Info("a shard continues from the last model", "job", schema.Job, "step", m.Step, "in_memory", taken)
 		if same && from.GetAmends() {
-			return amend(ctx, b, files[0], h)
+			return amend(ctx, b, files[0], builder)
 		}
 		if same && m.Extensible() {
-			h.Track(files[0].Hash)
+			builder.Track(files[0].Hash)
 		}
 	}
 	return nil
 }
 
-// amend lets the heir's checkpoints include the changes of a file, if that is incremental.
-func amend(ctx context.Context, b checkpoint.Bucket, f checkpoint.File, h *fsm.Heir) (err error) {
+// amend lets the new job's checkpoints include the changes of a file, if that is incremental.
+func amend(ctx context.Context, b checkpoint.Bucket, f checkpoint.File, builder *fsm.WarmStartBuilder) (err error) {
 	if len(f.Bases) == 0 {
 		return nil
 	}
@@ -110,11 +109,11 @@ func amend(ctx context.Context, b checkpoint.Bucket, f checkpoint.File, h *fsm.H
 	if err != nil {
 		return err
 	}
-	return h.Amend(c)
+	return builder.Amend(c)
 }
 
 // forget evicts the rows that have expired by a job's calendar, and lets its counts fade.
-func forget(ctx context.Context, spec []byte, keys shard.Range, h *fsm.Heir) error {
+func forget(ctx context.Context, spec []byte, keys shard.Range, builder *fsm.WarmStartBuilder) error {
 	j, err := job.FromJSON(spec)
 	if err != nil {
 		return err
@@ -124,16 +123,16 @@ func forget(ctx context.Context, spec []byte, keys shard.Range, h *fsm.Heir) err
 		return errors.New("the job has no calendar to forget by")
 	}
 	if len(c.ReplacedSteps) > 0 {
-		if err := inheritAges(ctx, j.Spec.From.Replaces, c.ReplacedSteps, keys, h); err != nil {
+		if err := inheritAges(ctx, j.Spec.From.Replaces, c.ReplacedSteps, keys, builder); err != nil {
 			return fmt.Errorf("ages of the rows in %s: %w", j.Spec.From.Replaces, err)
 		}
 	}
-	h.Forget(c.EvictBefore, j.LastingKeys(), c.Fade)
+	builder.Forget(c.EvictBefore, j.LastingKeys(), c.Fade)
 	return nil
 }
 
 // inheritAges gives the rows of a retrained model the ages that they have in the checkpoint at a location.
-func inheritAges(ctx context.Context, location string, marks []uint64, keys shard.Range, h *fsm.Heir) (err error) {
+func inheritAges(ctx context.Context, location string, marks []uint64, keys shard.Range, builder *fsm.WarmStartBuilder) (err error) {
 	b, err := checkpoint.Open(ctx, location)
 	if err != nil {
 		return err
@@ -147,7 +146,7 @@ func inheritAges(ctx context.Context, location string, marks []uint64, keys shar
 		if !f.Overlaps(keys) {
 			continue
 		}
-		if err := withFile(ctx, b, f, func(r *fsm.CheckpointReader) error { return h.AddAges(r, marks) }); err != nil {
+		if err := withFile(ctx, b, f, func(r *fsm.CheckpointReader) error { return builder.AddAges(r, marks) }); err != nil {
 			return err
 		}
 	}
@@ -166,7 +165,7 @@ type Shape struct {
 }
 
 // reshape is rearrange for a checkpoint, which is first cut to a shape of its search if the job names one.
-func (s *Server) reshape(ctx context.Context, h *fsm.Heir, b checkpoint.Bucket, hash string, earlier, spec []byte) error {
+func (s *Server) reshape(ctx context.Context, builder *fsm.WarmStartBuilder, b checkpoint.Bucket, hash string, earlier, spec []byte) error {
 	if len(spec) == 0 {
 		return nil
 	}
@@ -175,7 +174,7 @@ func (s *Server) reshape(ctx context.Context, h *fsm.Heir, b checkpoint.Bucket, 
 		return err
 	}
 	if j.Spec.From == nil || j.Spec.From.Cuts == "" {
-		return rearrange(h, earlier, spec)
+		return rearrange(builder, earlier, spec)
 	}
 	if s.cfg.ReadShape == nil {
 		return errors.New("the job continues a model that a search has cut, and this server has no Config.ReadShape")
@@ -189,13 +188,13 @@ func (s *Server) reshape(ctx context.Context, h *fsm.Heir, b checkpoint.Bucket, 
 		return err
 	}
 	tables, err := shaped.StoredTables()
-	if err = cmp.Or(err, rearrange(h, shape.Spec, spec)); err != nil {
+	if err = cmp.Or(err, rearrange(builder, shape.Spec, spec)); err != nil {
 		return err
 	}
 	if j.Spec.From.Sifted {
-		h.Sift()
+		builder.Sift()
 	}
-	h.Reshape = func(source int) (p fsm.Projection) {
+	builder.Reshape = func(source int) (p fsm.Projection) {
 		if at := slices.Index(shape.Sources, source); at >= 0 {
 			p.Schema.Name, p.Matrix = tables[at].Name, shape.Maps[at]
 			for _, c := range tables[at].Columns {
@@ -204,15 +203,15 @@ func (s *Server) reshape(ctx context.Context, h *fsm.Heir, b checkpoint.Bucket, 
 		}
 		return p
 	}
-	then := h.Rearrange
-	h.Rearrange = func(t fsm.DenseTensor, _ []float32) (fsm.DenseTensor, []float32) {
+	then := builder.Rearrange
+	builder.Rearrange = func(t fsm.DenseTensor, _ []float32) (fsm.DenseTensor, []float32) {
 		return then(fsm.DenseTensor{Name: t.Name, Size: len(shape.Dense[t.ID])}, shape.Dense[t.ID])
 	}
 	return nil
 }
 
-// rearrange makes the heir match the dense inputs and classes of two jobs by name. Without the second, they are the same.
-func rearrange(h *fsm.Heir, earlier, spec []byte) error {
+// rearrange makes the builder match the dense inputs and classes of two jobs by name. Without the second, they are the same.
+func rearrange(builder *fsm.WarmStartBuilder, earlier, spec []byte) error {
 	if len(spec) == 0 {
 		return nil
 	}
@@ -225,7 +224,7 @@ func rearrange(h *fsm.Heir, earlier, spec []byte) error {
 		return err
 	}
 	moves, err := j.Moves(before)
-	h.Rearrange = func(t fsm.DenseTensor, data []float32) (fsm.DenseTensor, []float32) {
+	builder.Rearrange = func(t fsm.DenseTensor, data []float32) (fsm.DenseTensor, []float32) {
 		if m, moved := moves[t.Name]; moved {
 			t.Size, data = m.Size(), m.Apply(data)
 		}
@@ -236,9 +235,9 @@ func rearrange(h *fsm.Heir, earlier, spec []byte) error {
 
 // inheritFiles reads each file once, except the first of a model with lazy tables whose header lacks the factors of the
 // learning rates: they lie behind the rows that they are needed for, the same in all files.
-func inheritFiles(ctx context.Context, b checkpoint.Bucket, files []checkpoint.File, h *fsm.Heir) error {
+func inheritFiles(ctx context.Context, b checkpoint.Bucket, files []checkpoint.File, builder *fsm.WarmStartBuilder) error {
 	var factors []table.Factor
-	add := func(r *fsm.CheckpointReader) error { return h.Add(r, factors) }
+	add := func(r *fsm.CheckpointReader) error { return builder.Add(r, factors) }
 	err := withFile(ctx, b, files[0], func(r *fsm.CheckpointReader) (err error) {
 		if factors = r.Header.Factors; factors == nil && r.Header.Schema.Lazy() {
 			factors, err = r.Factors()
@@ -254,7 +253,7 @@ func inheritFiles(ctx context.Context, b checkpoint.Bucket, files []checkpoint.F
 }
 
 // inheritArtifact does so from an exported model, which has no state of optimizers.
-func inheritArtifact(ctx context.Context, from *proto.RestoreSource, h *fsm.Heir) (err error) {
+func inheritArtifact(ctx context.Context, from *proto.RestoreSource, builder *fsm.WarmStartBuilder) (err error) {
 	a, err := artifact.OpenAt(ctx, from.GetLocation())
 	if err != nil {
 		return err
@@ -263,22 +262,22 @@ func inheritArtifact(ctx context.Context, from *proto.RestoreSource, h *fsm.Heir
 	if a.Manifest.Step != from.GetStep() {
 		return fmt.Errorf("the model is of step %d, step %d was ordered", a.Manifest.Step, from.GetStep())
 	}
-	if err := rearrange(h, a.Manifest.Job, from.GetRearrangeFor()); err != nil {
+	if err := rearrange(builder, a.Manifest.Job, from.GetRearrangeFor()); err != nil {
 		return err
 	}
 	for i, t := range a.Manifest.Tables {
-		if err := a.Scan(ctx, i, func(keys []shard.Key, weights []float32) error { return h.AddRows(t.Schema, keys, weights) }); err != nil {
+		if err := a.Scan(ctx, i, func(keys []shard.Key, weights []float32) error { return builder.AddRows(t.Schema, keys, weights) }); err != nil {
 			return err
 		}
 	}
 	for i, t := range a.Manifest.Tensors {
-		h.AddTensor(fsm.DenseTensor{Name: t.Name, Size: t.Size()}, a.Dense(i))
+		builder.AddTensor(fsm.DenseTensor{Name: t.Name, Size: t.Size()}, a.Dense(i))
 	}
 	return nil
 }
 
 // inheritVectors reads the files of vectors that fields of a job begin with.
-func (s *Server) inheritVectors(ctx context.Context, spec []byte, h *fsm.Heir) error {
+func (s *Server) inheritVectors(ctx context.Context, spec []byte, builder *fsm.WarmStartBuilder) error {
 	read := s.cfg.ReadVectors
 	if read == nil {
 		return errors.New("the job has pretrained vectors, and this server has no Config.ReadVectors")
@@ -299,7 +298,7 @@ func (s *Server) inheritVectors(ctx context.Context, spec []byte, h *fsm.Heir) e
 		}
 		to := plan.Tables[plan.Fields[i][0].Table].Name
 		_, err := read(ctx, d, f.Name, s.cfg.Logger, func(keys []shard.Key, vectors []float32) error {
-			return h.AddVectors(to, model.Embedding, f.Vectors.Frozen, keys, vectors)
+			return builder.AddVectors(to, model.Embedding, f.Vectors.Frozen, keys, vectors)
 		})
 		if err != nil {
 			return err

@@ -12,21 +12,19 @@ import (
 	"github.com/fathom-train/fathom/shard"
 )
 
-// Heir builds the state in which a shard of a job begins that goes on from another model: with
-// other data, and perhaps with other tables, widths, tensors and optimizers. What both models have
-// by the same name, but for the width of a table (embedding.Heir), is taken over: the weights of a
-// column as far as it is wide, the slots where width and optimizer are the same as well. The rest
-// begins as in any job.
+// WarmStartBuilder builds a shard's first state from an earlier model. The new job has other data, and may have other tables,
+// widths, tensors and optimizers. Tables (embedding.Successor), columns and tensors are matched by name. A column keeps as many
+// weights as fit its new width, and its optimizer state if its width and optimizer are unchanged. All else is initialized as usual.
 //
-//	h, err := fsm.NewHeir(schema, version, keys)
-//	defer h.Close()
+//	builder, err := fsm.NewWarmStartBuilder(schema, version, keys)
+//	defer builder.Close()
 //	for every file of a checkpoint:
-//		err = h.Add(reader, factors) // or, of a model without slots, AddRows and AddTensor
+//		err = builder.Add(reader, factors) // or, of a model without slots, AddRows and AddTensor
 //	for every field that begins with vectors:
-//		err = h.AddVectors(table, column, frozen, keys, vectors)
-//	state, err := h.Finish(1)
-type Heir struct {
-	// Rearrange, if set, turns a tensor of the model before, and its data, into the job's layout.
+//		err = builder.AddVectors(table, column, frozen, keys, vectors)
+//	state := builder.Finish(1)
+type WarmStartBuilder struct {
+	// Rearrange, if set, turns a tensor of the earlier model, and its data, into the job's layout.
 	Rearrange func(DenseTensor, []float32) (DenseTensor, []float32)
 	// Reshape, if set, says what a table of a checkpoint becomes first.
 	Reshape func(table int) Projection
@@ -37,7 +35,7 @@ type Heir struct {
 	sieve *table.Sieve
 	// converted says that rows were taken over from other tables than the job's.
 	converted bool
-	factors   []table.Factor // of the model before
+	factors   []table.Factor // of the earlier model
 }
 
 // Projection is a table whose rows are those of another one times a matrix.
@@ -62,84 +60,84 @@ func (p Projection) apply(to *table.Table, dst []float32, from *table.Table, row
 	}
 }
 
-// NewHeir begins a state with the schema that owns the range of keys. version is the number of
-// steps that the optimizers have counted.
-func NewHeir(schema Schema, version uint64, keys shard.Range) (*Heir, error) {
+// NewWarmStartBuilder begins the state of the shard that owns a range of keys. version is the number of steps that the earlier
+// model's optimizers have counted.
+func NewWarmStartBuilder(schema Schema, version uint64, keys shard.Range) (*WarmStartBuilder, error) {
 	l, err := NewLoader(schema, version, keys)
 	if err != nil {
 		return nil, err
 	}
 	l.model.wake()
-	return &Heir{model: l.model, keys: keys}, nil
+	return &WarmStartBuilder{model: l.model, keys: keys}, nil
 }
 
 // Sift has Add take over only the rows that fit the job's budget, so that the shard never holds the others.
-func (h *Heir) Sift() {
+func (builder *WarmStartBuilder) Sift() {
 	var tables []*table.Table
-	for _, t := range h.model.tables {
+	for _, t := range builder.model.tables {
 		tables = append(tables, t.table)
 	}
-	if budget := h.model.schema.Budget; budget > 0 {
-		h.sieve = table.NewSieve(tables, budget)
+	if budget := builder.model.schema.Budget; budget > 0 {
+		builder.sieve = table.NewSieve(tables, budget)
 	}
 }
 
-// Add takes over what a file of a checkpoint has. factors are those that CheckpointReader.Factors
-// returns.
-func (h *Heir) Add(c *CheckpointReader, factors []table.Factor) error {
+// Add takes over the rows and tensors of one file of a checkpoint. factors is the history of its learning rates, which
+// CheckpointReader.Factors returns.
+func (builder *WarmStartBuilder) Add(c *CheckpointReader, factors []table.Factor) error {
 	tables := c.Header.Schema.Tables
-	h.factors = factors
-	h.converted = h.converted || h.Reshape != nil || !h.model.schema.continues(c.Header.Schema)
+	builder.factors = factors
+	builder.converted = builder.converted || builder.Reshape != nil || !builder.model.schema.continues(c.Header.Schema)
 	rows := func(which int, from *table.Table, block []byte) error {
 		p := Projection{Schema: tables[which%len(tables)]}
-		if h.Reshape != nil {
-			p = h.Reshape(which % len(tables))
+		if builder.Reshape != nil {
+			p = builder.Reshape(which % len(tables))
 		}
-		to := h.heirOf(p.Schema)
+		to := builder.successorOf(p.Schema)
 		if to == nil {
 			return nil
 		}
 		if which >= len(tables) {
-			return h.counts(to, tables[which-len(tables)], from, block, c.step())
+			return builder.counts(to, tables[which-len(tables)], from, block, c.step())
 		}
-		return h.rows(to, from, p, block, c.step())
+		return builder.rows(to, from, p, block, c.step())
 	}
 	return c.contents(factors, rows,
 		func(t DenseTensor, data []float32) error {
-			h.AddTensor(t, data)
+			builder.AddTensor(t, data)
 			return nil
 		})
 }
 
 // counts takes over a block of the values that wait for a row in a table with the schema of. waiting knows how they are stored.
-func (h *Heir) counts(to *table.Table, of table.Schema, waiting *table.Table, block []byte, step uint64) error {
+func (builder *WarmStartBuilder) counts(to *table.Table, of table.Schema, waiting *table.Table, block []byte, step uint64) error {
 	switch {
 	case to.Schema().Sketched():
-		if err := to.InheritCounts(of, block, h.keys); err != nil {
+		if err := to.InheritCounts(of, block, builder.keys); err != nil {
 			return damaged("%w", err)
 		}
 		return nil
 	case to.Waiting() == nil || of.Sketched(): // a sketch has no keys to count exactly by
 		return nil
 	}
-	return h.rows(to.Waiting(), waiting, Projection{}, block, step)
+	return builder.rows(to.Waiting(), waiting, Projection{}, block, step)
 }
 
 // rows takes over a block of whole rows.
-func (h *Heir) rows(to, from *table.Table, p Projection, block []byte, step uint64) error {
+func (builder *WarmStartBuilder) rows(to, from *table.Table, p Projection, block []byte, step uint64) error {
 	columns, projected := sharedColumns(from.Schema(), to.Schema()), sharedColumns(p.Schema, to.Schema())
 	var keys []shard.Key
 	var rows []float32
 	for stored := range slices.Chunk(block, from.RowBytes()) {
 		k := shard.Key(binary.LittleEndian.Uint64(stored))
-		if !h.keys.Contains(k) {
+		if !builder.keys.Contains(k) {
 			continue
 		}
 		row, err := floatsOf(stored[8:8+4*from.RowFloats()], from.RowFloats())
 		if err != nil {
 			return err
 		}
-		if h.sieve == nil || h.sieve.Passes(to, k, from.Frequency(row, step)) {
+		if builder.sieve == nil || builder.sieve.Passes(to, k, from.Frequency(row, step)) {
 			keys, rows = append(keys, k), append(rows, from.Whole(row)...)
 		}
 	}
@@ -170,15 +168,15 @@ func (h *Heir) rows(to, from *table.Table, p Projection, block []byte, step uint
 			to.InheritUses(dst, from, row)
 		})
 	}
-	if h.sieve != nil {
-		h.sieve.Shake()
+	if builder.sieve != nil {
+		builder.sieve.Shake()
 	}
 	return nil
 }
 
 // AddRows takes over rows of a model without slots, by the schema of their table.
-func (h *Heir) AddRows(of table.Schema, keys []shard.Key, weights []float32) error {
-	to := h.heirOf(of)
+func (builder *WarmStartBuilder) AddRows(of table.Schema, keys []shard.Key, weights []float32) error {
+	to := builder.successorOf(of)
 	if to == nil {
 		return nil
 	}
@@ -188,7 +186,7 @@ func (h *Heir) AddRows(of table.Schema, keys []shard.Key, weights []float32) err
 		return damaged("%d weights of %d rows of table %q", len(weights), len(keys), of.Name)
 	}
 	for i, k := range keys {
-		if !h.keys.Contains(k) {
+		if !builder.keys.Contains(k) {
 			continue
 		}
 		row := weights[i*width : (i+1)*width]
@@ -206,9 +204,9 @@ func (h *Heir) AddRows(of table.Schema, keys []shard.Key, weights []float32) err
 }
 
 // AddVectors gives rows the first values of a column, one vector behind the other. A row that the
-// model before had keeps its own, unless the vectors are frozen.
-func (h *Heir) AddVectors(tableName, column string, frozen bool, keys []shard.Key, vectors []float32) error {
-	to := h.heirOf(table.Schema{Name: tableName})
+// earlier model had keeps its own, unless the vectors are frozen.
+func (builder *WarmStartBuilder) AddVectors(tableName, column string, frozen bool, keys []shard.Key, vectors []float32) error {
+	to := builder.successorOf(table.Schema{Name: tableName})
 	if to == nil {
 		return fmt.Errorf("there is no table %q for vectors", tableName)
 	}
@@ -218,7 +216,7 @@ func (h *Heir) AddVectors(tableName, column string, frozen bool, keys []shard.Ke
 	}
 	width := to.Schema().Columns[at].Width
 	for i, k := range keys {
-		if !h.keys.Contains(k) {
+		if !builder.keys.Contains(k) {
 			continue
 		}
 		set := func(row []float32) {
@@ -241,15 +239,15 @@ func (h *Heir) AddVectors(tableName, column string, frozen bool, keys []shard.Ke
 
 // AddTensor takes over a dense tensor, if the shard has one of its name and size; data are its
 // weights, with its slots behind them where there are any.
-func (h *Heir) AddTensor(of DenseTensor, data []float32) {
-	if h.Rearrange != nil {
-		of, data = h.Rearrange(of, data)
+func (builder *WarmStartBuilder) AddTensor(of DenseTensor, data []float32) {
+	if builder.Rearrange != nil {
+		of, data = builder.Rearrange(of, data)
 	}
-	i := slices.IndexFunc(h.model.dense, func(d *tensor) bool { return d.schema.Name == of.Name && d.schema.Size == of.Size })
+	i := slices.IndexFunc(builder.model.dense, func(d *tensor) bool { return d.schema.Name == of.Name && d.schema.Size == of.Size })
 	if i < 0 || len(data) < of.Size {
 		return
 	}
-	d := h.model.dense[i]
+	d := builder.model.dense[i]
 	copy(d.data, data[:of.Size])
 	if of.Optimizer.Name == d.schema.Optimizer.Name {
 		copySlots(d.data[of.Size:], data[of.Size:], averageSlots(of.Optimizer, of.Size))
@@ -271,14 +269,14 @@ func averageSlots(c optim.Config, weights int) int {
 	return weights
 }
 
-// heirOf returns the table that takes over the rows of one with this schema; nil: none does.
-func (h *Heir) heirOf(old table.Schema) *table.Table {
+// successorOf returns the table that takes over the rows of a table of the earlier model, or nil.
+func (builder *WarmStartBuilder) successorOf(old table.Schema) *table.Table {
 	var tables []embedding.Named
-	for _, t := range h.model.schema.Tables {
+	for _, t := range builder.model.schema.Tables {
 		tables = append(tables, named(t))
 	}
-	if i := embedding.Heir(named(old), tables); i >= 0 {
-		return h.model.tables[i].table
+	if i := embedding.Successor(named(old), tables); i >= 0 {
+		return builder.model.tables[i].table
 	}
 	return nil
 }
@@ -292,18 +290,18 @@ func named(s table.Schema) embedding.Named {
 }
 
 // Finish returns the state, which the caller then owns; applied is the index its log begins behind.
-func (h *Heir) Finish(applied uint64) *State {
-	if h.sieve != nil {
-		h.sieve.Finish()
+func (builder *WarmStartBuilder) Finish(applied uint64) *State {
+	if builder.sieve != nil {
+		builder.sieve.Finish()
 	}
-	return begun(&h.model, applied)
+	return begun(&builder.model, applied)
 }
 
 // Close gives the memory back unless Finish handed it over.
-func (h *Heir) Close() {
-	if h.model != nil {
-		h.model.close()
-		h.model = nil
+func (builder *WarmStartBuilder) Close() {
+	if builder.model != nil {
+		builder.model.close()
+		builder.model = nil
 	}
 }
 

@@ -29,7 +29,7 @@ func inherit(t rapid.TB, schema Schema, version uint64, files [][]byte, shards i
 		t.Fatal(err)
 	}
 	for at, s := range c.m.Shards {
-		h, err := NewHeir(c.part(at), version, s.Range)
+		h, err := NewWarmStartBuilder(c.part(at), version, s.Range)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -143,11 +143,11 @@ func TestHeirOfRowsUpdatedAtEveryStep(t *testing.T) {
 	next.Tables = slices.Clone(schema.Tables)
 	next.Tables[1].Columns = slices.Clone(schema.Tables[1].Columns)
 	next.Tables[1].Columns[0].Optimizer.Since = 6
-	heir := inherit(t, next, 6, old.files(t), 2)
-	defer heir.close()
+	warm := inherit(t, next, 6, old.files(t), 2)
+	defer warm.close()
 	was := old.read(t, 6)
 	initial := make([]float32, 2)
-	for at, w := range heir.read(t, 6) {
+	for at, w := range warm.read(t, 6) {
 		want := was[at]
 		k := shard.Key(at[1])
 		if _, had := old.states[0].model.tables[1].table.Row(k); at[0] == 3 && !had {
@@ -158,5 +158,5 @@ func TestHeirOfRowsUpdatedAtEveryStep(t *testing.T) {
 			t.Errorf("%v: %v, want %v", at, w, want)
 		}
 	}
-	heir.train(t, 7, 8)
+	warm.train(t, 7, 8)
 }

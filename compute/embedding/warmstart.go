@@ -9,7 +9,7 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 )
 
-// Named is a table as Heir knows it.
+// Named is a table as Successor knows it.
 type Named struct {
 	Name string
 	// Width is that of the embedding; 0: it has none.
@@ -28,23 +28,23 @@ func (n Named) withoutWidth() string {
 	return strings.TrimSuffix(n.Name, fmt.Sprintf(".%d", n.Width))
 }
 
-// Heir returns the place of the table that takes over the rows of another model's, -1: none does. It
+// Successor returns the place of the table that takes over the rows of another model's, -1: none does. It
 // has the same name, or is the only one that differs from it by the width alone.
-func Heir(of Named, tables []Named) int {
+func Successor(of Named, tables []Named) int {
 	if i := slices.IndexFunc(tables, func(t Named) bool { return t.Name == of.Name }); i >= 0 {
 		return i
 	}
-	heir := -1
+	found := -1
 	for i, t := range tables {
 		if t.withoutWidth() != of.withoutWidth() {
 			continue
 		}
-		if heir >= 0 {
+		if found >= 0 {
 			return -1
 		}
-		heir = i
+		found = i
 	}
-	return heir
+	return found
 }
 
 // WithoutWidth is the name of a table without the number behind it.
