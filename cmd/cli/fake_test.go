@@ -54,6 +54,11 @@ func (f *fakeControl) Restore(_ context.Context, spec []byte, location string) (
 	return "small", f.err
 }
 
+func (f *fakeControl) Enqueue(ctx context.Context, r *proto.SubmitRequest) (*proto.SubmitReply, error) {
+	name, err := f.Restore(ctx, r.GetSpec(), r.GetRestore())
+	return &proto.SubmitReply{Job: name}, err
+}
+
 func (f *fakeControl) Checkpoint(_ context.Context, request *proto.CheckpointRequest) (*proto.CheckpointInfo, error) {
 	return &proto.CheckpointInfo{Location: "/checkpoints/" + request.GetJob() + "-00/7", Step: 7, StateHash: "ab", Bytes: 2048}, errors.Join(f.err, f.checkpointErr)
 }

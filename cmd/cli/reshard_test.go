@@ -8,7 +8,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 )
 
-// Reshard makes fakeControl a client.Resharder. What becomes of the wish is in its statuses.
+// Reshard accepts every request. The statuses of fakeControl say what becomes of it.
 func (f *fakeControl) Reshard(_ context.Context, job string, shards int) (*proto.JobStatus, error) {
 	return &proto.JobStatus{Job: "a", Phase: proto.Phase_PHASE_TRAINING, Resharding: &proto.Resharding{From: 4, To: uint32(shards)}}, nil
 }

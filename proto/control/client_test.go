@@ -272,47 +272,27 @@ func TestEvaluationBlockIsDeliveredAgainUntilTaken(t *testing.T) {
 // Fault K21: submit is interrupted.
 func TestSubmitIsNotDoneTwice(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
-		spec := []byte(`{"metadata":{"name":"j"}}`)
-		tries, stored := 0, spec
-		exists := status.Error(codes.AlreadyExists, "job j is pending")
-		lost := status.Error(codes.Unavailable, "connection lost")
-		f := &fake{
-			submit: func(context.Context, *proto.SubmitRequest) error {
-				if tries++; tries == 1 {
-					return lost // though it was stored
-				}
-				return exists
-			},
-			status: func(context.Context) (*proto.JobStatus, error) {
-				return &proto.JobStatus{Job: "j", Spec: stored}, nil
-			},
-		}
-		n.serve("a", f)
+		var stored uint64 // the Run of the job that the coordinator has
+		n.serve("a", &fake{submit: func(_ context.Context, r *proto.SubmitRequest) error {
+			switch stored {
+			case 0:
+				stored = r.GetRun()
+				return status.Error(codes.Unavailable, "connection lost")
+			case r.GetRun():
+				return nil
+			}
+			return status.Error(codes.AlreadyExists, "job j is pending")
+		}})
 		c, err := Dial(at("a"), n.dial())
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		if name, err := c.Submit(t.Context(), spec); err != nil || name != "j" {
+		if name, err := c.Submit(t.Context(), nil); err != nil || name != "j" {
 			t.Errorf("submit whose answer was lost: %q, %v", name, err)
 		}
-		if _, err := c.Submit(t.Context(), spec); status.Code(errors.Unwrap(err)) != codes.AlreadyExists {
+		if _, err := c.Submit(t.Context(), nil); status.Code(errors.Unwrap(err)) != codes.AlreadyExists {
 			t.Errorf("a second submit: %v", err)
-		}
-		tries, stored = 0, []byte(`{"metadata":{"name":"j"},"spec":{}}`)
-		if _, err := c.Submit(t.Context(), spec); status.Code(errors.Unwrap(err)) != codes.AlreadyExists {
-			t.Errorf("another job of the name was there: %v", err)
-		}
-		tries = 0
-		f.submit = func(ctx context.Context, _ *proto.SubmitRequest) error {
-			if tries++; tries == 1 {
-				return follow(ctx, "")
-			}
-			return exists
-		}
-		stored = spec
-		if _, err := c.Submit(t.Context(), spec); status.Code(errors.Unwrap(err)) != codes.AlreadyExists {
-			t.Errorf("a refusal is no lost answer: %v", err)
 		}
 	})
 }

@@ -1,9 +1,7 @@
 package control
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -11,9 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/proto"
 )
@@ -45,7 +41,9 @@ type Control struct {
 type API interface {
 	Submit(ctx context.Context, spec []byte) (string, error)
 	Restore(ctx context.Context, spec []byte, location string) (string, error)
+	Enqueue(ctx context.Context, request *proto.SubmitRequest) (*proto.SubmitReply, error)
 	Checkpoint(ctx context.Context, request *proto.CheckpointRequest) (*proto.CheckpointInfo, error)
+	Reshard(ctx context.Context, job string, shards int) (*proto.JobStatus, error)
 	Groups(ctx context.Context, job string) (*proto.GroupsReply, error)
 	List(ctx context.Context) ([]*proto.JobStatus, error)
 	Status(ctx context.Context, job string) (*proto.JobStatus, error)
@@ -57,14 +55,6 @@ type API interface {
 	Following(ctx context.Context) (*proto.Follower, error)
 	Close() error
 }
-
-// Resharder is an API that can reshard jobs as well.
-type Resharder interface {
-	API
-	Reshard(ctx context.Context, job string, shards int) (*proto.JobStatus, error)
-}
-
-var _ Resharder = (*Control)(nil)
 
 // Dial prepares a client of the coordinators at addrs; it connects at the
 // first call. The options are added to those of every connection.
@@ -90,7 +80,7 @@ type services struct {
 
 // ask sends the leader a request that does no harm if it is repeated.
 func ask[Q, A any](ctx context.Context, c *Control, what string, method func(services, context.Context, Q, ...grpc.CallOption) (A, error), request Q) (answer A, err error) {
-	err = c.call(ctx, what, func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
+	err = c.call(ctx, what, func(ctx context.Context, cc services, o ...grpc.CallOption) (err error) {
 		answer, err = method(cc, ctx, request, o...)
 		return err
 	})
@@ -98,22 +88,20 @@ func ask[Q, A any](ctx context.Context, c *Control, what string, method func(ser
 }
 
 // call runs f on the leader. f is tried again, for a limited time, while the
-// leader is looked for; ambiguous tells f that an earlier attempt may have
-// had its effect although the answer was lost.
-func (c *Control) call(ctx context.Context, what string, f func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) error) error {
+// leader is looked for.
+func (c *Control) call(ctx context.Context, what string, f func(ctx context.Context, cc services, o ...grpc.CallOption) error) error {
 	limit := time.Now().Add(c.patience)
 	if ctx.Value(underWayKey{}) != nil {
 		limit = time.Now().Add(watchPatience)
 	}
 	var pace backoff
-	ambiguous := false
 	for tried := 1; ; tried++ {
 		conn, err := c.route.get()
 		if err != nil {
 			return fmt.Errorf("%s: %w", what, err)
 		}
 		var trailer metadata.MD
-		err = f(ctx, services{proto.NewControlClient(conn), proto.NewFollowersClient(conn), proto.NewShardsClient(conn)}, ambiguous, grpc.Trailer(&trailer))
+		err = f(ctx, services{proto.NewControlClient(conn), proto.NewFollowersClient(conn), proto.NewShardsClient(conn)}, grpc.Trailer(&trailer))
 		c.route.put(conn)
 		if err == nil {
 			return nil
@@ -127,7 +115,6 @@ func (c *Control) call(ctx context.Context, what string, f func(ctx context.Cont
 		if time.Now().After(limit) && tried >= len(c.route.addrs) {
 			return fmt.Errorf("%s: no coordinator serves at %s: %w", what, strings.Join(c.route.addrs, ", "), err)
 		}
-		ambiguous = ambiguous || !refused(trailer)
 		c.route.leave(conn, trailer)
 		pace.sleep(ctx)
 	}
@@ -145,53 +132,15 @@ func (c *Control) Restore(ctx context.Context, spec []byte, location string) (st
 	return reply.GetJob(), err
 }
 
-// Enqueue is Submit with all that a request can ask for. It sets the request's Run.
+// Enqueue is Submit with all that a request can ask for. It sets the request's Run, by which the
+// coordinator recognizes a repeated attempt.
 func (c *Control) Enqueue(ctx context.Context, request *proto.SubmitRequest) (reply *proto.SubmitReply, err error) {
 	request.Run = rand.Uint64()
-	err = c.call(ctx, "submit job", func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) (err error) {
+	err = c.call(ctx, "submit job", func(ctx context.Context, cc services, o ...grpc.CallOption) (err error) {
 		reply, err = cc.Submit(ctx, request, o...)
-		if ambiguous && status.Code(err) == codes.AlreadyExists {
-			// Perhaps our own first attempt, at a coordinator of a version that ignores Run.
-			if own, found := c.submitted(ctx, cc, request.GetSpec()); found {
-				reply = &proto.SubmitReply{Job: own}
-				return nil
-			}
-		}
 		return err
 	})
 	return reply, err
-}
-
-// Enqueue is Control.Enqueue for any API. One that lacks the method gets only the job and its checkpoint.
-func Enqueue(ctx context.Context, c API, request *proto.SubmitRequest) (reply *proto.SubmitReply, err error) {
-	type enqueuer interface {
-		Enqueue(context.Context, *proto.SubmitRequest) (*proto.SubmitReply, error)
-	}
-	if e, ok := c.(enqueuer); ok {
-		return e.Enqueue(ctx, request)
-	}
-	reply = new(proto.SubmitReply)
-	if request.GetRestore() == "" {
-		reply.Job, err = c.Submit(ctx, request.GetSpec())
-	} else {
-		reply.Job, err = c.Restore(ctx, request.GetSpec(), request.GetRestore())
-	}
-	return reply, err
-}
-
-// submitted reports whether the active job of the spec's name is this very spec.
-func (c *Control) submitted(ctx context.Context, cc services, spec []byte) (string, bool) {
-	var header struct {
-		Metadata struct{ Name string }
-	}
-	if json.Unmarshal(spec, &header) != nil {
-		return "", false
-	}
-	s, err := cc.Status(ctx, &proto.StatusRequest{Job: header.Metadata.Name})
-	if err != nil {
-		return "", false
-	}
-	return s.GetJob(), bytes.Equal(s.GetSpec(), spec)
 }
 
 // Checkpoint makes a checkpoint of a job that trains and returns it when it
@@ -258,7 +207,7 @@ func (c *Control) Watch(ctx context.Context, job string, f func(*proto.JobStatus
 	for {
 		ended := false
 		heard := false
-		err := c.call(ctx, "watch job", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) error {
+		err := c.call(ctx, "watch job", func(ctx context.Context, cc services, o ...grpc.CallOption) error {
 			stream, err := cc.Watch(ctx, &proto.StatusRequest{Job: job}, o...)
 			for err == nil {
 				var s *proto.JobStatus

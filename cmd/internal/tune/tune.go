@@ -240,7 +240,7 @@ func (t *Tuner) submit(ctx context.Context, c control.API, trial *Trial) error {
 		return err
 	}
 	if t.Shared && !t.OwnCheckpoints {
-		_, err = control.Enqueue(ctx, c, &proto.SubmitRequest{Spec: j.JSON(), Keep: true, Trial: true})
+		_, err = c.Enqueue(ctx, &proto.SubmitRequest{Spec: j.JSON(), Keep: true, Trial: true})
 	} else {
 		_, err = c.Submit(ctx, j.JSON())
 	}

@@ -62,20 +62,6 @@ type coordinators struct {
 	job     string
 }
 
-// Reshard makes them a client.Resharder.
-func (l coordinators) Reshard(ctx context.Context, job string, shards int) (*proto.JobStatus, error) {
-	r, ok := l.API.(control.Resharder)
-	if !ok {
-		return nil, errors.ErrUnsupported
-	}
-	return r.Reshard(ctx, job, shards)
-}
-
-// Enqueue passes the whole request on.
-func (l coordinators) Enqueue(ctx context.Context, request *proto.SubmitRequest) (*proto.SubmitReply, error) {
-	return control.Enqueue(ctx, l.API, request)
-}
-
 // Watch follows a job while the launched one is there.
 func (l coordinators) Watch(ctx context.Context, job string, f func(*proto.JobStatus) error) error {
 	return l.cluster.whileThere(ctx, l.job, func(ctx context.Context) error { return l.API.Watch(ctx, job, f) })

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
 
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/proto"
@@ -39,7 +38,7 @@ next training step. With --follow, all later files are trained on the new shards
 			}
 			f.Cluster.Prefer(app.OptionalArg(args))
 			return a.WithControl(&f, func(c control.API) error {
-				s, err := askToReshard(cmd.Context(), c, app.OptionalArg(args), shards)
+				s, err := c.Reshard(cmd.Context(), app.OptionalArg(args), shards)
 				if err == nil && wait {
 					s, err = awaitResharding(cmd.Context(), a, c, s)
 				}
@@ -62,18 +61,6 @@ next training step. With --follow, all later files are trained on the new shards
 	cmd.Flags().BoolVar(&wait, "wait", true, "wait until the job trains on the new shards")
 	f.Add(cmd)
 	return cmd
-}
-
-func askToReshard(ctx context.Context, c control.API, job string, shards int) (*proto.JobStatus, error) {
-	r, ok := c.(control.Resharder)
-	if !ok {
-		return nil, errors.ErrUnsupported
-	}
-	s, err := r.Reshard(ctx, job, shards)
-	if err != nil && app.RPCStatus(err).Code() == codes.Unimplemented {
-		return nil, errors.New("the coordinator is of a version of fathom that cannot reshard: upgrade the cluster first")
-	}
-	return s, err
 }
 
 // awaitResharding returns the status of a job once its resharding is done, or is left to the job of the next file.

@@ -114,13 +114,10 @@ func submitJob(ctx context.Context, a *app.App, c control.API, j *job.Job, model
 // enqueue submits a job whose model is to be kept, and prints the coordinator's warnings.
 func enqueue(ctx context.Context, a *app.App, c control.API, request *proto.SubmitRequest) (name string, err error) {
 	request.Keep = true
-	reply, err := control.Enqueue(ctx, c, request)
+	reply, err := c.Enqueue(ctx, request)
 	if err != nil {
 		return "", err
 	}
 	a.Warn(reply.GetWarnings()...)
-	if reply.GetPublish() != request.GetPublish() {
-		return "", fmt.Errorf("job %s is submitted, but its coordinator is too old to publish it: export the model when it is done, or upgrade the cluster", reply.GetJob())
-	}
 	return reply.GetJob(), nil
 }
