@@ -206,16 +206,6 @@ func (c *Cluster) Address(p plan.Port) (string, bool) {
 	return c.ports.address(p), ok
 }
 
-// Process returns the process id of a process, and false when it does not run
-// at the moment.
-func (c *Cluster) Process(name string) (pid int, running bool) {
-	m, err := c.member(name)
-	if err != nil {
-		return 0, false
-	}
-	return m.pid()
-}
-
 // Kill ends a process at once, as a crash would; it is started again.
 func (c *Cluster) Kill(name string) error { return c.Signal(name, syscall.SIGKILL) }
 

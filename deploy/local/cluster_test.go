@@ -90,7 +90,7 @@ func TestClusterServesRestartsAndStopsInOrder(t *testing.T) {
 	}
 	conn.Close()
 
-	before, running := c.Process("ps-0")
+	before, running := c.pidOf("ps-0")
 	if !running {
 		t.Fatal("ps-0 does not run")
 	}
@@ -101,7 +101,7 @@ func TestClusterServesRestartsAndStopsInOrder(t *testing.T) {
 		t.Errorf("event %v", e)
 	}
 	e := await(t, c, Restarted)
-	if after, _ := c.Process("ps-0"); after == before || e.PID != after || e.String() != "restarted ps-0" {
+	if after, _ := c.pidOf("ps-0"); after == before || e.PID != after || e.String() != "restarted ps-0" {
 		t.Errorf("event %v pid %d, processes %d and then %d", e, e.PID, before, after)
 	}
 	address, _ := c.Address(plan.Port{Process: "ps-0", Name: "listen"})
@@ -124,7 +124,7 @@ func TestClusterServesRestartsAndStopsInOrder(t *testing.T) {
 	if u[plan.PS].Processes != 2 || u[plan.Worker].Processes != 1 || u[plan.Etcd].User+u[plan.Etcd].System <= 0 || u[plan.PS].MemoryPeak < 1<<20 {
 		t.Errorf("usage %+v", u)
 	}
-	if _, running := c.Process("ps-0"); running {
+	if _, running := c.pidOf("ps-0"); running {
 		t.Error("ps-0 runs after the stop")
 	}
 	if err := c.Kill("ps-0"); !errors.Is(err, ErrNotRunning) {
@@ -182,7 +182,7 @@ func TestWorkingDirectoryHasOneCluster(t *testing.T) {
 	if !errors.Is(err, ErrWorkDirInUse) || !strings.Contains(err.Error(), fmt.Sprintf("process %d runs", os.Getpid())) {
 		t.Errorf("second start: %v", err)
 	}
-	if _, running := c.Process("ps-0"); !running {
+	if _, running := c.pidOf("ps-0"); !running {
 		t.Error("the first cluster was disturbed")
 	}
 	if err := c.Stop(t.Context()); err != nil {
@@ -334,7 +334,7 @@ func TestUnknownProcess(t *testing.T) {
 	if err := c.Kill("ps-7"); !errors.Is(err, ErrUnknownProcess) {
 		t.Errorf("kill: %v", err)
 	}
-	if _, ok := c.Process("ps-7"); ok {
+	if _, ok := c.pidOf("ps-7"); ok {
 		t.Error("ps-7 runs")
 	}
 }
@@ -470,4 +470,13 @@ func TestAFullDiskIsWaitedFor(t *testing.T) {
 	if _, err := Start(ctx, planOf(serving("etcd", plan.Etcd, "")), o); !errors.Is(err, gaveUp) || !strings.Contains(err.Error(), "0 MiB left") {
 		t.Errorf("error %v", err)
 	}
+}
+
+// pidOf returns the id of a process, and false if it does not run at the moment.
+func (c *Cluster) pidOf(name string) (pid int, running bool) {
+	m, err := c.member(name)
+	if err != nil {
+		return 0, false
+	}
+	return m.pid()
 }

@@ -21,9 +21,6 @@ import (
 	"github.com/fathom-train/fathom/shard"
 )
 
-// Output is the name of the output of a job without tasks: the probability of label 1.
-const Output = model.Prediction
-
 // builder adds a model to a graph.
 type builder struct {
 	*onnx.Graph

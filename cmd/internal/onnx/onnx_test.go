@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/onnx/onnxtest"
 	"github.com/fathom-train/fathom/compute/random"
@@ -433,8 +434,8 @@ func (m *made) compareWith(t *testing.T, dir, name string, in map[string]onnxtes
 		in = m.inputs(t, f.Inputs)
 	}
 	want := m.scores(t)
-	onnxtest.Save(t, name, files, in, map[string]onnxtest.Tensor{Output: onnxtest.Floats(want, len(want))})
-	got := f.Run(in)[Output]
+	onnxtest.Save(t, name, files, in, map[string]onnxtest.Tensor{model.Prediction: onnxtest.Floats(want, len(want))})
+	got := f.Run(in)[model.Prediction]
 	if fmt.Sprint(got.Shape) != fmt.Sprint([]int{len(want)}) {
 		t.Fatalf("the predictions have the shape %v", got.Shape)
 	}

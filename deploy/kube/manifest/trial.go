@@ -37,19 +37,6 @@ func TrialObjects(objects []Object) (config, pod Object) {
 	}}).(Object)
 }
 
-// Trial returns the pod of TrialObjects with the job in an annotation.
-//
-// Deprecated: an annotation holds only 256 KiB. Use TrialObjects.
-func Trial(objects []Object) Object {
-	const annotation = "fathom.dev/job"
-	config, pod := TrialObjects(objects)
-	item := Object{"path": "spec", "fieldRef": Object{"fieldPath": "metadata.annotations['" + annotation + "']"}}
-	return merge(pod, Object{
-		"metadata": Object{"annotations": Object{annotation: field(config, "data", "spec")}},
-		"spec":     Object{"volumes": []any{Object{"name": "job", "configMap": nil, "downwardAPI": Object{"items": []any{item}}}}},
-	}).(Object)
-}
-
 // LoneTrialObjects is TrialObjects for a job whose other objects may not exist. account is that of the workers, or nil.
 func LoneTrialObjects(objects []Object) (account, config, pod Object) {
 	config, pod = TrialObjects(objects)
