@@ -56,7 +56,7 @@ func TestExportRefusesWeightsThatDoNotFit(t *testing.T) {
 			}
 		}
 		// A budget chooses among the precisions that fit.
-		code, _, errs := command(t, nil, "export", "--model", model, "--budget", "45%", "--data", data, "--out", filepath.Join(t.TempDir(), "out"))
+		code, _, errs := command(t, nil, "export", "--model", model, "--quantize-to", "45%", "--data", data, "--out", filepath.Join(t.TempDir(), "out"))
 		if fit != nil && code != app.ExitDone || fit == nil && code != app.ExitInput {
 			t.Errorf("%v within a budget: exit %d, %s", weight, code, errs)
 		}

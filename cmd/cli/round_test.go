@@ -50,9 +50,9 @@ func TestATrainedModelIsRounded(t *testing.T) {
 
 	for args, want := range map[string]string{
 		"--precision int4 --format onnx":       "--format onnx afterwards",
-		"--budget 30%":                         "--data FILE or --split valid",
-		"--budget lots --split test":           "want bytes such as",
-		"--budget 1 --split test":              "the smallest forms take",
+		"--quantize-to 30%":                    "--data FILE or --split valid",
+		"--quantize-to lots --split test":      "want bytes such as",
+		"--quantize-to 1 --split test":         "the smallest forms take",
 		"--precision int1/table":               "can be followed by /dimension or /table",
 		"--split test":                         "need --quantize-to",
 		"--precision int5":                     `"int5" is not accepted`,
@@ -76,7 +76,7 @@ func TestABudgetChoosesTheForms(t *testing.T) {
 		whole := predictJSON(t, "--model", model, "--split", "test")
 		for _, percent := range []int64{24, 4} {
 			out := filepath.Join(t.TempDir(), "small")
-			code, text, errs := command(t, nil, "export", "--model", model, "--budget", fmt.Sprint(percent, "%"), "--split", "train", "--out", out, "-o", "json")
+			code, text, errs := command(t, nil, "export", "--model", model, "--quantize-to", fmt.Sprint(percent, "%"), "--split", "train", "--out", out, "-o", "json")
 			var got struct{ Rounding quantize.Bits }
 			if err := json.Unmarshal([]byte(text), &got); code != app.ExitDone || err != nil {
 				t.Fatal(errs, err)

@@ -105,7 +105,6 @@ func (r render) servers() []Object {
 		p := r.pod(compPS, []string{"ps", "--name", podName, "--listen", fmt.Sprintf(":%d", grpcPort),
 			"--advertise", fmt.Sprintf("%s:%d", r.host(compPS, podName), grpcPort), "--data-dir", dataPath,
 			"--coordinator", r.coordinators(), "--credentials", credentialsPath})
-		// Not flags, which the image of an earlier version would refuse.
 		p.setFrom("FATHOM_HOST", "spec.nodeName")
 		p.setFrom("FATHOM_ZONE", "metadata.labels['"+ZoneLabel+"']")
 		request := r.o.Requests.ServerMemory

@@ -30,8 +30,6 @@ type Serving struct {
 	SplitBy     string
 	LogRequests string
 	LogSample   float64
-	// Wait lets servers wait for the first model of a store.
-	Wait bool
 	// Claim is a volume claim that is mounted read-only at /models; empty: none.
 	Claim string
 	// EnvSecret is a secret whose keys are environment variables, such as AWS_ACCESS_KEY_ID; empty: none.
@@ -178,16 +176,16 @@ func RenderServing(s Serving) ([]Object, error) {
 	}
 	startup := container["startupProbe"].(Object) // a new pod fills its cache first, and gets one more period for each 256 MiB
 	startup["failureThreshold"] = startup["failureThreshold"].(int) + int(s.TableCache>>28)
+	// Pods that wait for the first training are not ready, and must neither block a drain nor fail the rollout.
+	const week = 7 * 24 * 60 * 60
 	disruptions := budget(meta(), selector)
+	disruptions["spec"].(Object)["unhealthyPodEvictionPolicy"] = "AlwaysAllow"
 	deployment := Object{
 		"selector": selector,
 		"strategy": Object{"type": "RollingUpdate", "rollingUpdate": Object{"maxUnavailable": 0, "maxSurge": 1}},
 		"template": template,
-	}
-	if s.Wait { // pods that wait for the first training are not ready, and must neither block a drain nor fail the rollout
-		const week = 7 * 24 * 60 * 60
-		disruptions["spec"].(Object)["unhealthyPodEvictionPolicy"] = "AlwaysAllow"
-		deployment["progressDeadlineSeconds"] = week
+
+		"progressDeadlineSeconds": week,
 	}
 	return r.o.patched(append(r.certificates(s.Certificates()), []Object{
 		object("v1", "ServiceAccount", meta(), Object{"automountServiceAccountToken": false}),
@@ -223,9 +221,7 @@ func (r render) servingPod(s Serving) *pod {
 	if s.LogSample != 0 {
 		args = append(args, "--log-sample", fmt.Sprint(s.LogSample))
 	}
-	if s.Wait {
-		args = append(args, "--wait")
-	}
+	args = append(args, "--wait")
 	if s.Plain {
 		args = append(args, "--plain")
 	} else {

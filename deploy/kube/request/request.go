@@ -215,7 +215,7 @@ func (j *Job) Serving(namespace string) (*manifest.Serving, error) {
 	least := cmp.Or(s.Least, min(2, cmp.Or(s.Most, 2)))
 	memory := roundUp(2*cmp.Or(o.Requests.ServerMemory, o.ServerMemory), gib)
 	return &manifest.Serving{
-		Name: j.Metadata.Name, Namespace: namespace, Image: l.Image, Model: l.Publish, Wait: true,
+		Name: j.Metadata.Name, Namespace: namespace, Image: l.Image, Model: l.Publish,
 		EnvSecret: l.EnvSecret, CASecret: l.CASecret, Issuer: l.Issuer, Labels: o.Labels, Patches: o.Patches,
 		Catalog: s.Catalog, Events: s.Events, EventsRedis: s.EventsRedis, Plain: s.Plain, Clients: s.AllowNamespace,
 		EventsFlush: time.Duration(s.EventsFlush) * time.Second, Split: s.Split, SplitBy: s.SplitBy, LogRequests: s.LogRequests, LogSample: s.LogSample,

@@ -85,7 +85,7 @@ func TestModelsMoveBetweenArchitectures(t *testing.T) {
 		for _, c := range []struct{ command, file string }{
 			{"predict --split test --model " + model + " --out " + dir + "/scores.csv", "scores.csv"},
 			{"export --checkpoint " + of.Workdir + "/checkpoints --precision f16 --out " + dir + "/f16", "f16/manifest.json"},
-			{"export --model " + model + " --budget 15% --split valid --out " + dir + "/small", "small/manifest.json"},
+			{"export --model " + model + " --quantize-to 15% --split valid --out " + dir + "/small", "small/manifest.json"},
 			{"predict --split test --model " + dir + "/small --out " + dir + "/small.csv", "small.csv"},
 		} {
 			r := process.StartRun(t, env, strings.Fields(c.command)...)

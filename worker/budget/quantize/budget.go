@@ -83,7 +83,7 @@ func (m *Model) bytes(tables []int, precision string) (n int64) {
 // Bits spends a budget of bytes on the forms of the fields. Check completes the result.
 func (m *Model) Bits(ctx context.Context, records *probe.Records, limit int64) (*Bits, error) {
 	if len(m.Job.Spec.Data.Tasks) > 0 || m.Plan.HasSequences() {
-		return nil, &dataset.InputError{Msg: "export --quantize-to or --budget is for one binary label and one embedding per field, and this model has tasks or sequences: use --serving-budget or --precision"}
+		return nil, &dataset.InputError{Msg: "export --quantize-to is for one binary label and one embedding per field, and this model has tasks or sequences: use --serving-budget or --precision"}
 	}
 	if _, err := records.Labels(); err != nil {
 		return nil, err

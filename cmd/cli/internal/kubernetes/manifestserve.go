@@ -65,7 +65,6 @@ If --model is a model store, the pods load each new model without a restart.`,
 	f.StringVar(&s.SplitBy, "split-by", "", "with --split: the column with the user's id")
 	f.StringVar(&s.LogRequests, "log-requests", "", "write a sample of the requests and lists to this URL")
 	f.Float64Var(&s.LogSample, "log-sample", 0, "with --log-requests: the fraction of requests to log (default 0.01)")
-	f.BoolVar(&s.Wait, "wait", true, "let the pods wait for the first model of a store; images of versions without fathom serve --wait need false")
 	f.StringVar(&s.Issuer, "issuer", "", "cert-manager issuer that signs and renews the certificates of the servers and of a client: NAME, ClusterIssuer/NAME or KIND.GROUP/NAME")
 	f.BoolVar(&s.Plain, "plain", false, "serve without TLS or authentication; use it behind an ingress or service mesh that provides both")
 	f.IntVar(&s.Least, "least", 2, "minimum number of replicas")

@@ -31,13 +31,10 @@ const budgetRecords = 200_000
 func (f *roundFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.precisions, "precision", nil, "quantize the embeddings: f16, f8, int8, int4, int3, int2 or int1; FIELD=PRECISION for one field")
 	cmd.Flags().StringVar(&f.budget, "quantize-to", "", "quantize the embeddings to fit a size, such as 64MiB or 10% of their size in float32")
-	cmd.Flags().StringVar(&f.budget, "budget", "", "the older name of --quantize-to; unlike --budget of fathom run, it does not search")
 	cmd.Flags().StringArrayVar(&f.records.files, "data", nil, "with --quantize-to: file, glob, folder or URL with labelled records to measure the quantization error on")
 	cmd.Flags().StringVar(&f.records.split, "split", "", "with --quantize-to: measure on a split of the model's job instead: train, valid or test")
 	cmd.Flags().StringVar(&f.records.root, "root", "", "with a budget: directory or URL that the names of data files are relative to (default the current directory, or for a serving budget that of the job)")
-	cmd.MarkFlagsMutuallyExclusive("precision", "budget")
 	cmd.MarkFlagsMutuallyExclusive("precision", "quantize-to")
-	cmd.MarkFlagsMutuallyExclusive("budget", "quantize-to")
 }
 
 // chosen reports whether the model is to be rounded.
@@ -48,9 +45,9 @@ func (f *roundFlags) chosen(c changesFlags, onnx bool) (bool, error) {
 	case f.budget == "" && (len(r.files) > 0 || r.split != "" || r.root != "" && c.model != ""):
 		return false, errors.New("--data, --split and --root need --quantize-to")
 	case f.budget != "" && !valid:
-		return false, fmt.Errorf("--quantize-to or --budget %q: want bytes such as 64MiB, or a share such as 10%%", f.budget)
+		return false, fmt.Errorf("--quantize-to %q: want bytes such as 64MiB, or a share such as 10%%", f.budget)
 	case f.budget != "" && (len(r.files) > 0) == (r.split != ""):
-		return false, errors.New("--quantize-to or --budget needs labelled records to measure the error on: give either --data FILE or --split valid")
+		return false, errors.New("--quantize-to needs labelled records to measure the error on: give either --data FILE or --split valid")
 	case rounds && onnx:
 		return false, errors.New("quantization writes an artifact: export that with --model and --format onnx afterwards")
 	case rounds && c.since+c.apply != "":
@@ -101,7 +98,7 @@ func shrink(ctx context.Context, a *app.App, model, dir string, o budget.Options
 	return budget.Shrink(ctx, model, dir, o)
 }
 
-// forms returns the storage forms that --precision names, or those chosen for --budget along with their report.
+// forms returns the storage forms that --precision names, or those chosen for --quantize-to along with their report.
 func forms(ctx context.Context, a *app.App, f *roundFlags, from *artifact.Artifact, j *job.Job) ([]quantize.Form, *quantize.Bits, error) {
 	if f.budget != "" {
 		bits, err := chooseBits(ctx, a, f, from, j)
