@@ -46,6 +46,18 @@ func noise(seed byte, n int) []byte {
 	return b
 }
 
+// A sender may be descheduled in the middle of its copy for longer than a body is kept.
+func TestABufferThatIsBeingFilledIsNotReservedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sender := process(t, newFile(t), "a", 0)
+		slow, _ := sender.reserve()
+		time.Sleep(patience)
+		if other := sender.put(noise(1, bodyLeast)); other.Ticket == 0 || other.Buffer == slow.Buffer {
+			t.Errorf("a body is put at %+v while another goroutine fills %+v", other, slow)
+		}
+	})
+}
+
 func TestABodyArrivesWholeOrNotAtAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		file := newFile(t)
