@@ -29,6 +29,16 @@ func steady(flags string, label func(*impression) []float64) jobKind {
 	}}
 }
 
+// spend is an amount that is mostly zero.
+func (r *impression) spend() []float64 {
+	buys := 0.2 / (1 + math.Exp(-r.logit))
+	r.cells["spend"] = "0"
+	if r.Float64() < buys {
+		r.cells["spend"] = fmt.Sprintf("%.2f", 40*r.ExpFloat64())
+	}
+	return []float64{40 * buys}
+}
+
 // updater trains a model on a first file, and updates it with each later one. It returns where the newest model is.
 type updater func(file string) (model string)
 
@@ -66,8 +76,25 @@ func byNightlyRuns(t *testing.T, flags ...string) updater {
 	}
 }
 
-// unexplained returns the squared error of some predictions, as a share of that of the best constant ones.
-func unexplained(got, truth []float64, records int) float64 {
+// metric compares predictions with the true means of the labels.
+type metric struct {
+	loss func(got, want float64) float64
+	// margin is how much an update may add to the result of unexplained.
+	margin float64
+}
+
+var (
+	squaredError = metric{func(got, want float64) float64 { return math.Pow(got-want, 2) }, 0.1}
+	// tweedieDeviance has the power 1.5, with which a mostly zero amount is trained. Its margin is the sampling noise of spend:
+	// a mean estimated from n records costs about sqrt(mean) * (deviation / mean)² / n = 30 / n for each record. So the
+	// means of 30 items, from the 8,000 records of the history, cost 0.11. That is a quarter of the constant's 0.44.
+	tweedieDeviance = metric{func(got, want float64) float64 {
+		return 4 * math.Pow(math.Sqrt(want)-math.Sqrt(got), 2) / math.Sqrt(got)
+	}, 0.25}
+)
+
+// unexplained returns the loss of the predictions, divided by the loss of the best constant prediction.
+func (m metric) unexplained(got, truth []float64, records int) float64 {
 	outputs := len(truth) / records
 	means := make([]float64, outputs)
 	for i, want := range truth {
@@ -75,8 +102,8 @@ func unexplained(got, truth []float64, records int) float64 {
 	}
 	var wrong, constant float64
 	for i, want := range truth {
-		wrong += math.Pow(got[i]-want, 2)
-		constant += math.Pow(means[i%outputs]-want, 2)
+		wrong += m.loss(got[i], want)
+		constant += m.loss(means[i%outputs], want)
 	}
 	return wrong / constant
 }
@@ -88,6 +115,7 @@ func TestUpdatesOfAnySizeDoNoHarm(t *testing.T) {
 	kinds := map[string]jobKind{
 		"click":   steady("--label clicked", (*impression).click),
 		"amount":  steady("--label amount", (*impression).amount),
+		"spend":   steady("--label spend", (*impression).spend),
 		"classes": steady("--label outcome", jobKinds["classes"].label),
 	}
 	updaters := map[string]func(*testing.T, ...string) updater{"from": byWarmStarts, "follower": byNightlyRuns}
@@ -95,7 +123,11 @@ func TestUpdatesOfAnySizeDoNoHarm(t *testing.T) {
 		t.Run(fmt.Sprintf("%s_%d_%s", kind, perDay, way), func(t *testing.T) {
 			t.Parallel()
 			k := kinds[kind]
-			updatesDoNoHarm(t, k, updaters[way](t, strings.Fields(k.flags)...), perDay)
+			m := squaredError
+			if kind == "spend" {
+				m = tweedieDeviance
+			}
+			updatesDoNoHarm(t, k, m, updaters[way](t, strings.Fields(k.flags)...), perDay)
 		})
 	}
 	for way := range updaters {
@@ -115,23 +147,23 @@ func TestUpdatesOfAnySizeDoNoHarm(t *testing.T) {
 	})
 }
 
-func updatesDoNoHarm(t *testing.T, k jobKind, update updater, perDay int) {
-	const historyRecords, freshRecords, harm = 8000, 1000, 0.1
+func updatesDoNoHarm(t *testing.T, k jobKind, m metric, update updater, perDay int) {
+	const historyRecords, freshRecords = 8000, 1000
 	days := historyRecords / perDay
 	updates := map[int]int{20: 10, 200: 6, 2000: 3}[perDay]
 	history, _, _ := k.days(t, 1, days, perDay)
 	fresh, _, truth := k.days(t, days+updates+1, 1, freshRecords)
-	first := unexplained(predict(t, update(history), fresh), truth, freshRecords)
+	first := m.unexplained(predict(t, update(history), fresh), truth, freshRecords)
 	errors := []float64{first}
 	for day := days + 1; day <= days+updates; day++ {
 		today, _, _ := k.days(t, day, 1, perDay)
-		now := unexplained(predict(t, update(today), fresh), truth, freshRecords)
-		if !(now < first+harm) {
-			t.Errorf("after update %d the model misses %.3f of the variance, and without updates %.3f", day-days, now, first)
+		now := m.unexplained(predict(t, update(today), fresh), truth, freshRecords)
+		if !(now < first+m.margin) {
+			t.Errorf("after update %d the model has %.3f of a constant's loss, and without updates %.3f", day-days, now, first)
 		}
 		errors = append(errors, now)
 	}
-	t.Logf("the models miss %.3f of the variance", errors)
+	t.Logf("the models have %.3f of a constant's loss", errors)
 	if errors[updates] == first {
 		t.Error("the updates have given no new model")
 	}
@@ -171,7 +203,7 @@ func TestAnUpdateWithoutAHeldOutRecordTrains(t *testing.T) {
 		if said := stdout + stderr; !strings.Contains(said, "has drawn none") {
 			t.Errorf("the run does not say that it has no validation:\n%s", said)
 		}
-		was, now := unexplained(predict(t, first, fresh), truth, 500), unexplained(predict(t, workdir, fresh), truth, 500)
+		was, now := squaredError.unexplained(predict(t, first, fresh), truth, 500), squaredError.unexplained(predict(t, workdir, fresh), truth, 500)
 		if now == was || !(now < 0.25) {
 			t.Errorf("the update misses %.3f of the variance, and the model before it %.3f", now, was)
 		}
