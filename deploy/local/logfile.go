@@ -3,11 +3,12 @@ package local
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/fathom-train/fathom/deploy/logfile"
 )
 
 const (
@@ -31,12 +32,10 @@ func (l *logFile) begin() {
 // logFile is the log of one process over all of its restarts: a file of bounded
 // size, and the end of it in memory for messages.
 type logFile struct {
-	path     string
-	bytesMax int64
+	path string
 
-	mu   sync.Mutex // guards all below
-	file *os.File
-	size int64
+	mu   sync.Mutex    // guards all below
+	file *logfile.File // nil after close
 	tail []byte
 	// crash is why the last process has crashed. The stacks that follow would push that line out of the tail.
 	crash   string
@@ -45,22 +44,11 @@ type logFile struct {
 }
 
 func openLog(path string, bytesMax int64) (*logFile, error) {
-	l := &logFile{path: path, bytesMax: bytesMax}
-	return l, l.open()
-}
-
-func (l *logFile) open() error {
-	f, err := os.OpenFile(l.path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	file, err := logfile.Open(path, logfile.Options{MaxBytes: bytesMax, Backups: 1, Perm: 0o644})
 	if err != nil {
-		return fmt.Errorf("open log: %w", err)
+		return nil, fmt.Errorf("open log: %w", err)
 	}
-	info, err := f.Stat()
-	if err != nil {
-		f.Close() // nothing was written
-		return fmt.Errorf("open log: %w", err)
-	}
-	l.file, l.size = f, info.Size()
-	return nil
+	return &logFile{path: path, file: file}, nil
 }
 
 // Write appends. It never fails: a child must not die of a full disk because of
@@ -76,27 +64,11 @@ func (l *logFile) Write(b []byte) (int, error) {
 	if n := len(l.tail) - tailBytesMax; n > 0 {
 		l.tail = append(l.tail[:0], l.tail[n:]...)
 	}
-	if l.file == nil {
-		return len(b), nil
-	}
-	if l.size > 0 && l.size+int64(len(b)) > l.bytesMax {
-		l.rotate()
-	}
-	n, err := l.file.Write(b)
-	l.size += int64(n)
-	l.note(err)
-	return len(b), nil
-}
-
-// rotate puts the file aside, over the one put aside before.
-func (l *logFile) rotate() {
-	if err := os.Rename(l.path, l.path+".1"); err != nil {
+	if l.file != nil {
+		_, err := l.file.Write(b)
 		l.note(err)
-		return
 	}
-	l.note(l.file.Close())
-	l.file = nil
-	l.note(l.open())
+	return len(b), nil
 }
 
 func (l *logFile) note(err error) {

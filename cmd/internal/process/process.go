@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fathom-train/fathom/cmd/internal/show/profile"
+	"github.com/fathom-train/fathom/deploy/logfile"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps/tracing"
@@ -136,11 +137,11 @@ func (o *Options) audit(self *identity.Source, log *slog.Logger) (closeFile func
 		if self == nil {
 			return nil, errors.New("--audit-file goes with certificates, which tell who asked: not with --insecure")
 		}
-		file, err := openAuditFile(o.AuditFile)
+		file, err := logfile.Open(o.AuditFile, logfile.Options{MaxBytes: 16 << 20, Backups: 4, Perm: 0o600, Sync: true})
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("open audit file: %w", err)
 		}
-		trail, closeFile = append(trail, file), file.close
+		trail, closeFile = append(trail, file), file.Close
 	}
 	self.SetAudit(identity.NewAudit(o.Name, log, trail...))
 	return closeFile, nil
