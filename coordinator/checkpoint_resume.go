@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/version"
 	"github.com/fathom-train/fathom/ps/bucket"
@@ -41,10 +42,8 @@ func (c *checkpoints) resume(ctx context.Context) {
 	l.side.Go(func() {
 		from, err := find()
 		for try := 1; (c.awaitsList(err) || err != nil && try < resumeTries) && ctx.Err() == nil; try++ {
-			select {
-			case <-time.After(retryPause):
+			if ctxtime.Sleep(ctx, retryPause) {
 				from, err = find()
-			case <-ctx.Done():
 			}
 		}
 		if ctx.Err() != nil {

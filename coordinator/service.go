@@ -46,6 +46,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/job"
 )
@@ -252,10 +253,7 @@ func (s *Service) pause(ctx context.Context, what string, err error) {
 	}
 	s.log.Error(what, "error", err)
 	s.setObstacle(fmt.Errorf("it %s: %w", what, err))
-	select {
-	case <-time.After(campaignPause):
-	case <-ctx.Done():
-	}
+	ctxtime.Sleep(ctx, campaignPause)
 }
 
 func (s *Service) setObstacle(err error) {

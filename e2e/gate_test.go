@@ -260,7 +260,7 @@ func TestAFollowerPublishesNoBadFile(t *testing.T) {
 	deliver(t, in, 7, impressions(7, 3000, halved))
 	r = follow()
 	await(r, "125", "3467")
-	if out := r.cli("follow"); !strings.Contains(out, "day3.csv: its label rate is 0 %") {
+	if out := r.cli("follow"); !strings.Contains(out, "day3.csv: its label rate is 0%") {
 		t.Errorf("the reason is not shown:\n%s", out)
 	}
 	r.cli("follow", "retry", "day6.csv", "day7.csv")

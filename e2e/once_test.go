@@ -34,7 +34,7 @@ func TestNightlyRunsGiveTheModelsOfARunningFollower(t *testing.T) {
 	}
 	deliver(t, in, 3, impressions(3, 3000, noClicks))
 	deliver(t, in, 4, impressions(4, 3000, nil))
-	if said := night(65); !strings.Contains(said, "fathom: day3.csv: its label rate is 0 %") {
+	if said := night(65); !strings.Contains(said, "fathom: day3.csv: its label rate is 0%") {
 		t.Errorf("the run does not say why a person is needed:\n%s", said)
 	}
 	days := func(want string) {
@@ -43,7 +43,7 @@ func TestNightlyRunsGiveTheModelsOfARunningFollower(t *testing.T) {
 			t.Errorf("the history does not match %s:\n%s", want, out)
 		}
 	}
-	days(`day2.csv +3,000 .* model 000002.*\nday3.csv +3,000 +0.0000 .* held back +its label rate is 0 %.*\nday4.csv +3,000 .* model 0`)
+	days(`day2.csv +3,000 .* model 000002.*\nday3.csv +3,000 +0.0000 .* held back +its label rate is 0%.*\nday4.csv +3,000 .* model 0`)
 	store := filepath.Join(workdir, "models")
 	running.until("the running follower has the same model", func() bool {
 		return strings.Contains(running.LogOf("coordinator"), "hash="+newestHash(t, store)+" at=")

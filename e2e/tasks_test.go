@@ -155,7 +155,7 @@ func TestGateJudgesEveryTask(t *testing.T) {
 		t.Errorf("a good day fails %v", good.Gate.Failures)
 	}
 	stdout, _ := cli(t, 65, "run", job, "--workdir", dir+"/3", "--from", dir+"/2", "--set", "spec.data.train=[day3.csv]")
-	if !strings.Contains(strings.Join(strings.Fields(stdout), " "), "for task buy, its label rate is 0 %") {
+	if !strings.Contains(strings.Join(strings.Fields(stdout), " "), "for task buy, its label rate is 0%") {
 		t.Errorf("a day without purchases passes:\n%s", stdout)
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/ps/diskspace"
 	"github.com/fathom-train/fathom/ps/frame"
 	"github.com/fathom-train/fathom/ps/replica"
 )
@@ -101,7 +102,7 @@ func New(cfg Config) (*Server, error) {
 		pushBytes:    semaphore.NewWeighted(cfg.InFlightBytes),
 		fatal:        make(chan error, 1),
 		memory:       memory{limit: cfg.MemoryLimit},
-		disk:         disk{dir: cfg.DataDir, free: freeBytes, log: cfg.Logger},
+		disk:         disk{dir: cfg.DataDir, free: diskspace.Free, log: cfg.Logger},
 		snapshotting: semaphore.NewWeighted(1),
 		wake:         make(chan struct{}, 1),
 		groups:       map[groupKey]*hostedGroup{},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
@@ -53,9 +54,7 @@ func (s *assignment) persist(ctx context.Context) error {
 		why := fmt.Sprintf("cannot open the data, which is tried again every %s: %v", reopenPause, err)
 		a.log.Warn(why)
 		a.reportOutage(why, err)
-		select {
-		case <-time.After(reopenPause):
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, reopenPause) {
 			return ctx.Err()
 		}
 	}

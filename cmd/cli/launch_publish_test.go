@@ -25,9 +25,9 @@ func TestLaunchSucceedsOnlyOnceTheModelIsPublished(t *testing.T) {
 		t.Errorf("something is deleted after a failure:\n%s", out)
 	}
 
-	done.Publication = &proto.Publication{Models: modelsURL, HeldBack: []string{"day2.csv: its label rate is 0 %"}}
+	done.Publication = &proto.Publication{Models: modelsURL, HeldBack: []string{"day2.csv: its label rate is 0%"}}
 	code, out, errs = k.launch("--publish", modelsURL, "--rm")
-	want(t, code, app.ExitGate, errs, "day2.csv: its label rate is 0 %", "launch again with --force-publish")
+	want(t, code, app.ExitGate, errs, "day2.csv: its label rate is 0%", "launch again with --force-publish")
 	if strings.Contains(out, "deleted") {
 		t.Errorf("the cluster of a model that is held back is deleted:\n%s", out)
 	}

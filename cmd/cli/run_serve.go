@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/serve"
 	"github.com/fathom-train/fathom/cmd/internal/serve/intake"
 	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
@@ -45,9 +46,10 @@ func setsForServing(j *job.Job, dir string) ([]string, error) {
 func serveFollowed(ctx context.Context, a *app.App, c control.API, j *job.Job, dir string, f *runFlags) error {
 	followed, err := c.Following(ctx)
 	for err == nil && followed.GetNewest() == "" {
-		if err = app.Pause(ctx, cluster.FollowPause); err == nil {
-			followed, err = c.Following(ctx)
+		if !ctxtime.Sleep(ctx, cluster.FollowPause) {
+			return ctx.Err()
 		}
+		followed, err = c.Following(ctx)
 	}
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
@@ -62,10 +63,7 @@ func pauseAfter(ctx context.Context, err error) {
 	if err != nil {
 		pause = TroublePause
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(pause):
-	}
+	ctxtime.Sleep(ctx, pause)
 }
 
 // step runs one step of a round, with an end in time and with the context that StillOwner needs.

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
+
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 const (
@@ -182,9 +184,7 @@ func (l *etcdLeadership) keep() {
 		limit := time.AfterFunc(leaseTTL-leaseMargin, cancel)
 		defer limit.Stop()
 		for {
-			select {
-			case <-time.After(renewPause):
-			case <-ctx.Done():
+			if !ctxtime.Sleep(ctx, renewPause) {
 				return
 			}
 			_, err := hedged(ctx, func(ctx context.Context) (*clientv3.LeaseKeepAliveResponse, error) {

@@ -23,6 +23,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 // A member with an empty data directory cannot know by itself whether its cluster is new
@@ -99,8 +101,8 @@ func join(ctx context.Context, c *embed.Config, log *slog.Logger) error {
 		if ctx.Err() == nil {
 			waiting.say("this etcd member has no data and waits", why)
 		}
-		if err := pause(ctx); err != nil {
-			return err
+		if !ctxtime.Sleep(ctx, joinPause) {
+			return context.Cause(ctx)
 		}
 	}
 }
@@ -216,18 +218,9 @@ func promote(ctx context.Context, s *etcdserver.EtcdServer, log *slog.Logger) er
 		if ctx.Err() == nil {
 			waiting.say("this etcd member is a learner and waits to become a voter", err)
 		}
-		if err := pause(ctx); err != nil {
-			return err
+		if !ctxtime.Sleep(ctx, joinPause) {
+			return context.Cause(ctx)
 		}
-	}
-}
-
-func pause(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(joinPause):
-		return nil
 	}
 }
 

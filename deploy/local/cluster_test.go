@@ -450,19 +450,19 @@ func TestAFullDiskIsWaitedFor(t *testing.T) {
 	free := []uint64{40 << 20, 40 << 20, 1 << 30}
 	o.roomEvery = time.Millisecond
 	o.Waits = func(why string) { told = append(told, why) }
-	o.free = func(dir string) (n uint64, err error) {
+	o.free = func(dir string) (n uint64, known bool) {
 		if dir != o.WorkDir || len(free) == 0 {
 			t.Errorf("asked for %s, with %d answers left", dir, len(free))
-			return 1 << 40, nil
+			return 1 << 40, true
 		}
 		n, free = free[0], free[1:]
-		return n, nil
+		return n, true
 	}
 	start(t, planOf(serving("etcd", plan.Etcd, filepath.Join(t.TempDir(), "ended"))), o)
 	if len(told) != 1 || !strings.Contains(told[0], "has 40 MiB left") || len(free) != 0 {
 		t.Errorf("told %q, %d answers left", told, len(free))
 	}
-	o.free = func(string) (uint64, error) { return 0, nil }
+	o.free = func(string) (uint64, bool) { return 0, true }
 	o.WorkDir = t.TempDir()
 	ctx, cancel := context.WithCancelCause(t.Context())
 	gaveUp := errors.New("gave up")

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/fathom-train/fathom/ps/diskspace"
 )
 
 // Errors that callers tell apart.
@@ -52,8 +54,8 @@ type Options struct {
 	// Waits is told what the start waits for, such as room on the disk; default: nobody.
 	Waits func(why string)
 
-	// free is freeBytes, and roomEvery when it is asked again; tests have others.
-	free      func(dir string) (uint64, error)
+	// free is diskspace.Free, and roomEvery when it is asked again; tests have others.
+	free      func(dir string) (bytes uint64, known bool)
 	roomEvery time.Duration
 
 	// own says that Binary is this program, which knows LateCollector.
@@ -87,7 +89,7 @@ func (o Options) withDefaults() (Options, error) {
 		o.Waits = func(string) {}
 	}
 	if o.free == nil {
-		o.free = freeBytes
+		o.free = diskspace.Free
 	}
 	return o, nil
 }

@@ -37,11 +37,8 @@ func (c *Cluster) awaitRoom(ctx context.Context) error {
 	need := roomNeeded(c.plan, func(process string) bool { return !emptyDir(DataDir(c.options.WorkDir, process)) })
 	look := time.Tick(c.options.roomEvery)
 	for told := false; ; {
-		free, err := c.options.free(c.options.WorkDir)
-		if err != nil {
-			return fmt.Errorf("free space of the working directory: %w", err)
-		}
-		if free >= need {
+		free, known := c.options.free(c.options.WorkDir)
+		if free >= need || !known {
 			return nil
 		}
 		if !told {

@@ -81,7 +81,7 @@ func TestLateLabelsAreFoundInRewrittenPartitionsAndChecked(t *testing.T) {
 	if _, records := update(0, 8, 9); records != delayedRecords {
 		t.Errorf("the update has %d records, want those of the day that has matured", records)
 	}
-	if said, _ := update(65, 9, 10); !strings.Contains(said, "dt=2026-03-08/part-of-night-10.csv: its label rate is 0 %") {
+	if said, _ := update(65, 9, 10); !strings.Contains(said, "dt=2026-03-08/part-of-night-10.csv: its label rate is 0%") {
 		t.Errorf("of the day without conversions it says: %s", said)
 	}
 	table.must(os.RemoveAll(table.folder + "/dt=2026-03-08"))

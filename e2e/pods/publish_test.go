@@ -134,7 +134,7 @@ func TestRenderedPodsPublishNoModelThatFailsTheGate(t *testing.T) {
 	c.terminate(slices.Concat(c.names("-coordinator-"), c.names("-ps-"), c.names("-etcd-")))
 
 	c, outcome = night("0,a\n0,b\n", "--from", location("models"))
-	if p := outcome(); !strings.Contains(strings.Join(p.GetHeldBack(), ""), "day.csv: its label rate is 0 %, and that of recent days was 50 %") {
+	if p := outcome(); !strings.Contains(strings.Join(p.GetHeldBack(), ""), "day.csv: its label rate is 0%, and that of recent days was 50%") {
 		t.Fatalf("a day without clicks: %v", p)
 	}
 	if _, err := backend.HeadObject("all", "models/000002/result.json"); err == nil {

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 const (
@@ -173,8 +175,5 @@ func (b *backoff) reset() { b.wait = 0 }
 // sleep waits before the next attempt; it returns early when ctx ends.
 func (b *backoff) sleep(ctx context.Context) {
 	b.wait = min(max(b.wait*5/4, backoffMin), backoffMax)
-	select {
-	case <-time.After(b.wait/2 + rand.N(b.wait/2)):
-	case <-ctx.Done():
-	}
+	ctxtime.Sleep(ctx, b.wait/2+rand.N(b.wait/2))
 }

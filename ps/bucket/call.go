@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 // pauseMax bounds the pause between two attempts, which grows from pauseMin. They are variables so that tests need not
@@ -159,10 +161,8 @@ func (c *call) retry(do func() error) error {
 			if !errors.As(err, new(broken)) { // of those the call has heard
 				c.failed(describe(err))
 			}
-			select {
-			case <-c.ctx.Done():
+			if !ctxtime.Sleep(c.ctx, pause) {
 				return err
-			case <-time.After(pause):
 			}
 		}
 	})

@@ -11,6 +11,9 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/fathom-train/fathom/proto/ctxtime"
+	"github.com/fathom-train/fathom/ps/filelock"
 )
 
 // On NFS, the lock of a directory holds on one machine only, and that of a file needs the file to be open for writing. So a store
@@ -22,8 +25,8 @@ const (
 	lockPause    = 10 * time.Millisecond
 )
 
-// flock is replaced by tests of other file systems.
-var flock = syscall.Flock
+// tryLock is replaced by tests of other file systems.
+var tryLock = filelock.TryLock
 
 // warnedOfLocks says that the process has warned of a volume without locks.
 var warnedOfLocks sync.Once
@@ -83,18 +86,16 @@ func await(ctx context.Context, f *os.File) error {
 	ctx, cancel := context.WithTimeout(ctx, lockPatience)
 	defer cancel()
 	for {
-		switch err := flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); {
+		switch err := tryLock(f); {
 		case err == nil:
 			return nil
 		case errors.Is(err, syscall.ENOLCK), errors.Is(err, syscall.EBADF), errors.Is(err, syscall.EINVAL), errors.Is(err, errors.ErrUnsupported):
 			return errNoLocks{err}
-		case !errors.Is(err, syscall.EWOULDBLOCK) && !errors.Is(err, syscall.EINTR):
-			return fmt.Errorf("lock %s: %w", f.Name(), err)
+		case !errors.Is(err, filelock.ErrLocked):
+			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, lockPause) {
 			return fmt.Errorf("another process keeps %s locked: %w", f.Name(), ctx.Err())
-		case <-time.After(lockPause):
 		}
 	}
 }

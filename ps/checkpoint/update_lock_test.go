@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/fathom-train/fathom/ps/filelock"
 )
 
 func TestAProcessThatStallsAfterItsWriteHoldsNoLock(t *testing.T) {
@@ -57,8 +59,9 @@ func TestUpdatesApartLoseNothingAndLeaveOtherFilesFree(t *testing.T) {
 
 // On NFS, the lock of a directory does not reach other machines, and flock(2) refuses a file that is not open for writing.
 func TestUpdatesExcludeEachOtherByTheRulesOfNFS(t *testing.T) {
-	defer func() { flock = syscall.Flock }()
-	flock = func(fd, how int) error {
+	defer func() { tryLock = filelock.TryLock }()
+	tryLock = func(f *os.File) error {
+		fd := int(f.Fd())
 		var about syscall.Stat_t
 		if err := syscall.Fstat(fd, &about); err != nil || about.Mode&syscall.S_IFMT == syscall.S_IFDIR {
 			return err
@@ -66,7 +69,7 @@ func TestUpdatesExcludeEachOtherByTheRulesOfNFS(t *testing.T) {
 		if _, err := syscall.Write(fd, nil); err != nil {
 			return syscall.EBADF
 		}
-		return syscall.Flock(fd, how)
+		return filelock.TryLock(f)
 	}
 	for _, update := range []func(context.Context, string, string, func(func([]byte) error) error) error{Update, UpdateApart} {
 		dir := t.TempDir()
@@ -86,12 +89,12 @@ func TestUpdatesExcludeEachOtherByTheRulesOfNFS(t *testing.T) {
 
 func TestAVolumeWithoutLocksIsUsedWithAWarning(t *testing.T) {
 	defer slog.SetDefault(slog.Default())
-	defer func() { flock = syscall.Flock }()
+	defer func() { tryLock = filelock.TryLock }()
 	var logged strings.Builder
 	slog.SetDefault(slog.New(slog.NewTextHandler(&logged, nil)))
 	warnedOfLocks = sync.Once{}
 	for refusal, works := range map[error]bool{syscall.ENOLCK: true, syscall.ENOSYS: true, syscall.EIO: false} {
-		flock = func(int, int) error { return refusal }
+		tryLock = func(*os.File) error { return refusal }
 		if err := Update(t.Context(), t.TempDir(), "file", func(write func([]byte) error) error { return write(nil) }); (err == nil) != works {
 			t.Errorf("with %v: %v", refusal, err)
 		}

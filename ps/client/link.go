@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/ps/frame"
 )
 
@@ -116,12 +117,7 @@ func isAnswer(err error) bool {
 func (r *remote) watch(ctx context.Context, l *link) {
 	patience := pingPatience
 	var replaced time.Time
-	for {
-		select {
-		case <-time.After(quietMax):
-		case <-ctx.Done():
-			return
-		}
+	for ctxtime.Sleep(ctx, quietMax) {
 		r.mu.Lock()
 		doubted := !l.answered && (l.asked || l.calls > 0 || l.unreachable)
 		l.asked = false

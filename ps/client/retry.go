@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 const (
@@ -139,10 +140,8 @@ func (r *remote) retry(ctx context.Context, i int, method string, try func() err
 			return end
 		}
 		pause := wait/2 + rand.N(wait)
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, pause) {
 			return fmt.Errorf("%w (last answer: %v)", ctx.Err(), err)
-		case <-time.After(pause):
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 // A follower stands for election without waiting for raft's timers, which are long
@@ -162,9 +164,7 @@ func (g *Group) standFirst() {
 	if g.alone() {
 		wait = 0
 	}
-	select {
-	case <-time.After(wait):
-	case <-g.life.Done():
+	if !ctxtime.Sleep(g.life, wait) {
 		return
 	}
 	if _, leader := g.raft.LeaderWithID(); leader == "" && g.raft.State() == raft.Follower {

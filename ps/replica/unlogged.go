@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/ps/fsm"
 )
 
@@ -120,9 +121,7 @@ func (g *Group) save() error {
 
 func (g *Group) watchUnsaved() {
 	for took := time.Duration(0); ; {
-		select {
-		case <-time.After(max(saveBeats*g.cfg.Heartbeat, saveRest*took)):
-		case <-g.life.Done():
+		if !ctxtime.Sleep(g.life, max(saveBeats*g.cfg.Heartbeat, saveRest*took)) {
 			return
 		}
 		began := time.Now()

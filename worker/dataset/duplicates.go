@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -198,7 +199,7 @@ func (s *Set) duplicateNotices() (all []Notice) {
 		if id := s.schema.Identity; id.By == job.ByPosition && (id.Folds || s.schema.Held.Random()) {
 			advice = "copies leak their labels to each other; remove them, or set data.identity.by to content"
 		}
-		all = append(all, Notice{Text: fmt.Sprintf("%s of the training records duplicate another one: %s", percent(share), advice)})
+		all = append(all, Notice{Text: fmt.Sprintf("%s of the training records duplicate another one: %s", show.Percent(share), advice)})
 	}
 	for split, name := range schema.SplitNames {
 		if split == 0 || slices.ContainsFunc(s.repeated, func(n Notice) bool { return n.Split == name }) {
@@ -206,12 +207,12 @@ func (s *Set) duplicateNotices() (all []Notice) {
 		}
 		if share := s.found.Survey.overlap(split, natural); share >= 0.01 {
 			all = append(all, Notice{Split: name, Text: fmt.Sprintf(
-				"%s of the records of %s duplicate training records, so its score may look better than the model is: remove the overlap between the splits", percent(share), name)})
+				"%s of the records of %s duplicate training records, so its score may look better than the model is: remove the overlap between the splits", show.Percent(share), name)})
 		}
 	}
 	if share := s.sampleOf("test").shareIn(s.sampleOf("valid")); share > 0 {
 		all = append(all, Notice{Split: "test", Text: fmt.Sprintf(
-			"%s of the records of test duplicate validation records, so its score is too good, above all after a final stage: remove the overlap between the splits", percent(share))})
+			"%s of the records of test duplicate validation records, so its score is too good, above all after a final stage: remove the overlap between the splits", show.Percent(share))})
 	}
 	return all
 }

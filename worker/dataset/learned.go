@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
@@ -177,7 +178,7 @@ func (s *Set) LearnedWarning(j *job.Job, split string, named bool) string {
 		return "the model has trained on these records, so their " + advice
 	}
 	if share := s.LearnedShare(split, j.Spec.Data.Learned); share > 0 {
-		return fmt.Sprintf("the model has trained on about %s of these records, so their %s", percent(share), advice)
+		return fmt.Sprintf("the model has trained on about %s of these records, so their %s", show.Percent(share), advice)
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 	"github.com/fathom-train/fathom/worker/dataset/request"
@@ -131,7 +132,7 @@ func (c NumberCheck) Scored(numbers []float32) string {
 	missing := 1 - float64(len(present))/n
 	chance := 4 * math.Sqrt(c.missing*(1-c.missing)/n)
 	if n >= scoredValues && missing-c.missing > max(presentDrop*(1-c.missing), 0.05, chance) {
-		return fmt.Sprintf("%s is missing in %s of the records, and was in %s in training: check the column, and the join that fills it", c.called, percent(missing), percent(c.missing))
+		return fmt.Sprintf("%s is missing in %s of the records, and was in %s in training: check the column, and the join that fills it", c.called, show.Percent(missing), show.Percent(c.missing))
 	}
 	if c.misfit == nil || c.grows || len(present) < driftNumbers || len(slices.Compact(slices.Sorted(slices.Values(present)))) < scoredValues {
 		return ""

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
 
@@ -24,7 +25,7 @@ func (s *Set) overlaps() []overlap {
 	for i, later := range schema.SplitNames {
 		for k, earlier := range schema.SplitNames[:i] {
 			if share := s.found.Survey.copied(i, k); share > 0 && !s.schema.HeldOut(later) {
-				text := fmt.Sprintf("%s of the records of data.%s are in the %s split, too", percent(share), later, earlier)
+				text := fmt.Sprintf("%s of the records of data.%s are in the %s split, too", show.Percent(share), later, earlier)
 				all = append(all, overlap{Earlier: earlier, Later: later, Text: text})
 			}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
@@ -378,7 +379,7 @@ func lackNotices(split string, unknown []UnknownValues, lacked, lacks string) []
 	slices.SortStableFunc(some, func(a, b UnknownValues) int { return cmp.Compare(b.Share, a.Share) })
 	var parts []string
 	for _, u := range some[:min(len(some), unknownShown)] {
-		parts = append(parts, fmt.Sprintf("%s %s", text.Line(u.Field), percent(u.Share)))
+		parts = append(parts, fmt.Sprintf("%s %s", text.Line(u.Field), show.Percent(u.Share)))
 	}
 	if more := len(some) - len(parts); more > 0 {
 		parts = append(parts, fmt.Sprintf("and %d more", more))
@@ -398,15 +399,4 @@ func lackNotices(split string, unknown []UnknownValues, lacked, lacks string) []
 	n.Text += fmt.Sprintf("; %s most values of %s: are these the same columns, with their values spelled alike? If so, consider removing such fields",
 		lacks, strings.Join(names, ", "))
 	return []Notice{n}
-}
-
-// percent never rounds to all or nothing.
-func percent(share float64) string {
-	switch {
-	case share > 0 && share < 0.001:
-		return "below 0.1%"
-	case share < 1 && share > 0.999:
-		return "above 99.9%"
-	}
-	return fmt.Sprintf("%.3g%%", 100*share)
 }

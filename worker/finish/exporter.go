@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
@@ -46,10 +47,8 @@ type Exporter struct {
 // lock gives up with its context, because an export that hangs may hold the mutex.
 func (x *Exporter) lock(ctx context.Context) error {
 	for !x.mu.TryLock() {
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, 20*time.Millisecond) {
 			return ctx.Err()
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 	return nil

@@ -189,7 +189,7 @@ func (c checks) labelRate(m *measured, h history) {
 		return sizeBeside(f.LabelRate, rateSize(f), f.Records, rateSize(other)/float64(other.Records))
 	}
 	if (hi > lo*c.LabelRateRatio || 1-lo > (1-hi)*c.LabelRateRatio) && differ(m.LabelRate, beside(m.FileStats, nearest), nearest.LabelRate, beside(nearest, m.FileStats)) {
-		c.fail(failure, "its label rate is %s, and that of recent days was %s", percent(m.LabelRate), span(percent(least.LabelRate), percent(most.LabelRate)))
+		c.fail(failure, "its label rate is %s, and that of recent days was %s", show.Percent(m.LabelRate), span(show.Percent(least.LabelRate), show.Percent(most.LabelRate)))
 	}
 }
 
@@ -206,7 +206,7 @@ func (c checks) duplicates(m *measured, h history) {
 	}
 	_, most, ok := h.extremes(func(f report.FileStats) (float64, bool) { return f.Duplicates, true })
 	if ok && m.Duplicates > most.Duplicates+c.DuplicatesRise && differ(m.Duplicates, float64(m.Records), most.Duplicates, float64(most.Records)) {
-		c.fail(failure, "%s of its records are duplicates, and at most %s were on recent days", percent(m.Duplicates), percent(most.Duplicates))
+		c.fail(failure, "%s of its records are duplicates, and at most %s were on recent days", show.Percent(m.Duplicates), show.Percent(most.Duplicates))
 	}
 }
 
@@ -219,11 +219,11 @@ func (c checks) missing(m *measured, h history, field string) {
 	failure := report.GateFailure{Check: job.CheckMissing, File: m.Name, Field: field}
 	switch {
 	case c.columns == nil || field != job.HistoryItems && field != job.HistoryActions:
-		c.fail(failure, "%s is missing in %s of its %s, and was in at most %s on recent days", c.called(field), percent(now), c.unit(), percent(was))
+		c.fail(failure, "%s is missing in %s of its %s, and was in at most %s on recent days", c.called(field), show.Percent(now), c.unit(), show.Percent(was))
 	case field == job.HistoryItems:
 		failure.Field = c.columns.User
 		c.fail(failure, "%s of its events are the first of users whom the model does not know, and at most %s were on recent days: check how column %s spells the ids",
-			percent(now), percent(was), c.columns.User)
+			show.Percent(now), show.Percent(was), c.columns.User)
 	}
 }
 
@@ -236,7 +236,7 @@ func (c checks) unknown(m *measured, h history, field string) {
 	// A value is known or not in all of its records, so the sample is as large as the number of values.
 	if ok && dropped(1-now, 1-was, c.KnownDrop) && now-was > sigmas*math.Sqrt(was*(1-was)/m.independent[field]) {
 		c.fail(report.GateFailure{Check: job.CheckUnknown, File: m.Name, Field: field},
-			"%s of its values of %s are unknown to the model, and at most %s were on recent days", percent(now), c.called(field), percent(was))
+			"%s of its values of %s are unknown to the model, and at most %s were on recent days", show.Percent(now), c.called(field), show.Percent(was))
 	}
 }
 
@@ -294,8 +294,6 @@ func (h history) usualAUC() (usual float64, ok bool) {
 
 // dropped reports whether a share has fallen by more than a fraction of what it was.
 func dropped(now, was, fraction float64) bool { return was-now > max(leastDrop, fraction*was) }
-
-func percent(share float64) string { return fmt.Sprintf("%.3g %%", 100*share) }
 
 func whole(v float64) string { return show.Grouped(int64(math.Round(v))) }
 

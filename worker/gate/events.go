@@ -107,7 +107,7 @@ func (c checks) lists(found, reported report.LastStep) {
 	compare := func(whose string, is, was float64) {
 		if is < (1-listsDrop)*was && differ(is, float64(found.Events), was, float64(reported.Events)) {
 			c.fail(report.GateFailure{Check: job.CheckLists}, "the finished model's lists for %s find %s of the newest events, and those of the report found %s",
-				whose, percent(is), percent(was))
+				whose, show.Percent(is), show.Percent(was))
 		}
 	}
 	compare("known users", found.Recall, reported.Recall)

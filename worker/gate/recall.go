@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/report"
 )
@@ -72,9 +73,9 @@ func (c checks) recalls(was, now recall) {
 	failure := report.GateFailure{Check: job.CheckLists}
 	switch {
 	case now.Model < kept*was.Model:
-		c.fail(failure, "the new model's lists find %s of its held-out events, and those of the current model found %s", percent(now.Model), percent(was.Model))
+		c.fail(failure, "the new model's lists find %s of its held-out events, and those of the current model found %s", show.Percent(now.Model), show.Percent(was.Model))
 	case lead > 0 && now.Model-now.Popularity < kept*lead:
 		c.fail(failure, "the new model's lists find %s of its held-out events and the popular items %s, while the current model had %s against %s: check that the events have the right users",
-			percent(now.Model), percent(now.Popularity), percent(was.Model), percent(was.Popularity))
+			show.Percent(now.Model), show.Percent(now.Popularity), show.Percent(was.Model), show.Percent(was.Popularity))
 	}
 }

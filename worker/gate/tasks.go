@@ -8,6 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/report"
 )
 
@@ -110,11 +111,11 @@ func (c checks) classes(file string, task report.TaskStats, recent []report.Task
 		}
 	}
 	if added > 0 {
-		c.note("%s of the labels of task %s in %s are classes that recent days did not have, so only the others are compared", percent(added), c.task, file)
+		c.note("%s of the labels of task %s in %s are classes that recent days did not have, so only the others are compared", show.Percent(added), c.task, file)
 	}
 	for _, class := range known {
 		is, was := now[class], each(recent, func(t report.TaskStats) report.Estimate { return t.Classes[class] })
-		c.outside(file, fmt.Sprintf("the share of class %q", class), percent, is, was, func(i int) bool {
+		c.outside(file, fmt.Sprintf("the share of class %q", class), show.Percent, is, was, func(i int) bool {
 			// A new class may take its records from any one of the others, and a removed one may leave them to any.
 			explained := removed
 			if is.Mean < was[i].Mean {
@@ -148,7 +149,7 @@ func (c checks) numbers(file string, now *report.NumberStats, recent []*report.N
 	}
 	share := func(what string, of func(*report.NumberStats) report.Estimate) bool {
 		was := each(recent, of)
-		return c.outside(file, "the share of labels "+what, percent, of(now), was, func(i int) bool { return c.sharesFar(of(now), was[i], 1) })
+		return c.outside(file, "the share of labels "+what, show.Percent, of(now), was, func(i int) bool { return c.sharesFar(of(now), was[i], 1) })
 	}
 	if share("that are 0", func(n *report.NumberStats) report.Estimate { return n.Zeros }) ||
 		share("below 0", func(n *report.NumberStats) report.Estimate { return n.Negatives }) {
@@ -160,7 +161,7 @@ func (c checks) numbers(file string, now *report.NumberStats, recent []*report.N
 	}
 	if least, most := rangeOf(recent); sharesDiffer(now.Outliers, none, 1) {
 		c.fail(report.GateFailure{Check: job.CheckLabelRate, File: file}, "%s of its labels are far outside the range of recent days, %s to %s",
-			percent(now.Outliers.Mean), number(least), number(most))
+			show.Percent(now.Outliers.Mean), number(least), number(most))
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/fathom-train/fathom/deploy/local"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/identity"
 )
 
@@ -134,7 +135,7 @@ func (m *Maker) await(ctx context.Context, f fault) (at shardStep, ok bool) {
 		if at.leader != "" && at.version > 0 && steps > 0 && float64(at.version) >= f.at*float64(steps) {
 			return at, true
 		}
-		if !waitFor(ctx, stepPoll) {
+		if !ctxtime.Sleep(ctx, stepPoll) {
 			return at, false
 		}
 	}
@@ -211,7 +212,7 @@ func (m *Maker) watch(ctx context.Context, from uint64, until time.Time) (effect
 	begun := time.Now()
 	last, lastAt, longest := from, begun, time.Duration(0)
 	for time.Since(begun) < recoveryMax {
-		if !waitFor(ctx, stepPoll) {
+		if !ctxtime.Sleep(ctx, stepPoll) {
 			if longest >= stallMin { // the others have gone on, and finished while the fault lasted
 				return "paused", longest.Seconds()
 			}
@@ -313,14 +314,4 @@ func (m *Maker) dial(address string) (conn *grpc.ClientConn, err error) {
 		}
 	}
 	return conn, err
-}
-
-// waitFor waits and reports whether ctx still lives.
-func waitFor(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 // throttlePeriod is short against the timeouts of a cluster, so a slowed process never counts as dead.
@@ -24,11 +26,11 @@ type Slowed struct {
 // throttle stops and continues the process until ctx ends, as a container's CPU limit does.
 func (s *Slowed) throttle(ctx context.Context, c Cluster) {
 	runs := time.Duration(s.Speed * float64(throttlePeriod))
-	for waitFor(ctx, runs) {
+	for ctxtime.Sleep(ctx, runs) {
 		s.stopped.Lock()
 		// A signal fails only while the process is being started again.
 		_ = c.Signal(s.Process, syscall.SIGSTOP)
-		waitFor(ctx, throttlePeriod-runs)
+		ctxtime.Sleep(ctx, throttlePeriod-runs)
 		_ = c.Signal(s.Process, syscall.SIGCONT)
 		s.stopped.Unlock()
 	}

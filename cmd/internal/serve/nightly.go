@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fathom-train/fathom/coordinator/follower/caughtup"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 // The metrics that a server exports for the follower of its store, which may run only at night.
@@ -23,10 +24,7 @@ func (f *followed) watchFollower(ctx context.Context) {
 			f.log.Warn("the metrics of the follower are not up to date", "model", f.name, "error", err)
 		}
 		failed = err != nil
-		select {
-		case <-ctx.Done():
-		case <-time.After(listEvery):
-		}
+		ctxtime.Sleep(ctx, listEvery)
 	}
 }
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"time"
 
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
@@ -26,9 +26,7 @@ func (s *Server) awaitModels(ctx context.Context) error {
 				told = err.Error()
 				s.Log.Info("the server waits for its first model", "reason", told)
 			}
-			select {
-			case <-time.After(lookEvery):
-			case <-ctx.Done():
+			if !ctxtime.Sleep(ctx, lookEvery) {
 				return context.Cause(ctx)
 			}
 		}

@@ -6,10 +6,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/filelock"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
@@ -61,13 +61,13 @@ func PrepareFollowing(j *job.Job, dir string) error {
 // ForgetCluster deletes the state of a follower's cluster, so that a new one continues from the model store. That state names
 // checkpoints by their absolute paths, and after a copy it would write and delete in the original.
 func ForgetCluster(dir string) error {
-	lock, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o644)
+	lock, err := filelock.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o644)
+	if errors.Is(err, filelock.ErrLocked) {
+		return fmt.Errorf("%s has moved while a follower runs in it: stop that first", dir)
+	}
 	if err != nil {
 		return fmt.Errorf("lock working directory: %w", err)
 	}
 	defer lock.Close() // gives the lock back
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return fmt.Errorf("%s has moved while a follower runs in it: stop that first: %w", dir, err)
-	}
 	return RemoveClusterData(dir)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
@@ -67,9 +68,7 @@ func (s *Session) persist(ctx context.Context, j *job.Job, step func() error) er
 		if s.Begin.Tell != nil {
 			s.Begin.Tell("%s: waits for its storage: %s", j.Metadata.Name, text.Line(err.Error()))
 		}
-		select {
-		case <-time.After(outagePause):
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, outagePause) {
 			return context.Cause(ctx)
 		}
 	}

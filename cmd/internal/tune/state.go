@@ -14,10 +14,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/filelock"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/trained"
 )
@@ -120,7 +120,7 @@ func Lock(dir string) (unlock func() error, err error) {
 		return nil, fault.Input(fmt.Errorf("working directory: %w", err))
 	}
 	// Other errors are those of file systems that lock no directories. A local cluster has its own lock there.
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
+	if errors.Is(filelock.TryLock(f), filelock.ErrLocked) {
 		return nil, errors.Join(fault.Input(fmt.Errorf("another fathom tune is working in %s", dir)), f.Close())
 	}
 	return f.Close, nil

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/job"
 )
 
@@ -37,10 +38,8 @@ func (c *Cluster) Follow(ctx context.Context, j *job.Job, timeout time.Duration,
 			cancel(err)
 			return
 		}
-		select {
-		case <-time.After(patience):
+		if ctxtime.Sleep(there, patience) {
 			cancel(&Failure{Text: fmt.Sprintf("the workers of job %s have ended, and no coordinator has reported a result for %s: see fathom status; if the job still trains, launch it again to get new workers", name, patience)})
-		case <-there.Done():
 		}
 	}()
 	err := c.attend(there, name, dial, waits, func(control control.API) error {
@@ -87,10 +86,7 @@ func (c *Cluster) attend(ctx context.Context, job string, dial Dialer, waits fun
 			waits(err)
 			said = true
 		}
-		select {
-		case <-time.After(askAgain):
-		case <-ctx.Done():
-		}
+		ctxtime.Sleep(ctx, askAgain)
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 // Variable is the environment variable that names the folder of a worker's gate.
@@ -161,10 +163,8 @@ func wait(ctx context.Context, dir string, step uint64) error {
 		if step <= r.LastStep && (r.Tick == 0 || r.Tick >= arrived+2) {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, poll) {
 			return ctx.Err()
-		case <-time.After(poll):
 		}
 	}
 }

@@ -38,6 +38,17 @@ func Bytes[T uint64 | int64](n T) string {
 	return fmt.Sprintf("%.1f TiB", v/1024)
 }
 
+// Percent writes a share as a percentage with three digits: 12.3%. It never rounds to 0% or 100%.
+func Percent(share float64) string {
+	switch {
+	case share > 0 && share < 0.001:
+		return "below 0.1%"
+	case share < 1 && share > 0.999:
+		return "above 99.9%"
+	}
+	return fmt.Sprintf("%.3g%%", 100*share)
+}
+
 // Seconds writes a duration the way people say it: 4.2s, 3m07s, 2h05m.
 func Seconds(s float64) string {
 	switch {

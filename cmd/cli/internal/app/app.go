@@ -56,16 +56,6 @@ func ParentOf(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command 
 // ModelHelp describes a flag that names a model.
 const ModelHelp = "path or URL of an artifact, a model store, or the working directory of a run or tuning"
 
-// Pause waits, or returns why it must not.
-func Pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // MustRequire marks flags without which the command is refused.
 func MustRequire(cmd *cobra.Command, names ...string) {
 	for _, n := range names {

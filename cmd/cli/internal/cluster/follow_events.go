@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/show/progress"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 // FollowPause is the interval at which a follower's state is polled.
@@ -52,8 +53,8 @@ func TellEventsUntil(ctx context.Context, a *app.App, c control.API, events *fol
 		if done, err := ends(f); done || err != nil {
 			return err
 		}
-		if err := app.Pause(ctx, FollowPause); err != nil {
-			return err
+		if !ctxtime.Sleep(ctx, FollowPause) {
+			return ctx.Err()
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 func NewNode(a *app.App) *cobra.Command {
@@ -79,11 +80,11 @@ func awaitDrained(ctx context.Context, a *app.App, c control.API, n *proto.NodeS
 			fmt.Fprintf(a.Err, "%s still holds %d replicas: another server of its pool must have room for them, and each shard a leader (fathom nodes, fathom status)\n", name, left)
 			told = true
 		}
-		err := app.Pause(ctx, time.Second)
-		if err == nil {
-			n, err = c.Drain(ctx, name, false)
+		if !ctxtime.Sleep(ctx, time.Second) {
+			return nil, ctx.Err()
 		}
-		if err != nil {
+		var err error
+		if n, err = c.Drain(ctx, name, false); err != nil {
 			return nil, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 // A job with a model store has ended when the store has taken or refused its model, whichever command waits for it.
@@ -39,8 +40,8 @@ func AwaitPublication(ctx context.Context, a *app.App, c control.API, done *prot
 		if model, err = w.look(s.GetPublication(), time.Now()); model != "" || err != nil {
 			return model, err
 		}
-		if err := app.Pause(ctx, FollowPause); err != nil {
-			return "", err
+		if !ctxtime.Sleep(ctx, FollowPause) {
+			return "", ctx.Err()
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -234,6 +235,6 @@ func (in *Intake) followNewItems(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		in.listNewItems(ctx, nil)
-		pause(ctx, max(lookPause/10, lookShare*time.Since(began)))
+		ctxtime.Sleep(ctx, max(lookPause/10, lookShare*time.Since(began)))
 	}
 }

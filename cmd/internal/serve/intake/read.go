@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
@@ -143,7 +144,7 @@ func (r *reader) follow(ctx context.Context) {
 		if ctx.Err() == nil {
 			h.note(err)
 		}
-		pause(ctx, max(lookPause, min(lookShare*listing, lookPauseMax)))
+		ctxtime.Sleep(ctx, max(lookPause, min(lookShare*listing, lookPauseMax)))
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 	"golang.org/x/time/rate"
 
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset/eventlog"
@@ -117,7 +118,7 @@ func (s *sharing) run(ctx context.Context) {
 			s.health.note(cmp.Or(err, *cmp.Or(s.refused.Load(), new(error))))
 		}
 		if err != nil {
-			pause(ctx, redisPause)
+			ctxtime.Sleep(ctx, redisPause)
 		}
 	}
 	both.Wait()
@@ -145,7 +146,7 @@ func (s *sharing) publish(ctx context.Context) {
 		err := s.append(ctx, some)
 		s.refused.Store(&err)
 		if err != nil {
-			pause(ctx, redisPause)
+			ctxtime.Sleep(ctx, redisPause)
 			continue
 		}
 		s.backlog.Add(-int64(len(some)))

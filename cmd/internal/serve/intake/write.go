@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset/eventlog"
@@ -107,24 +108,17 @@ func (w *writer) run(ctx context.Context) error {
 		case <-tick.C:
 		case <-w.soon:
 		}
-		pause(ctx, files.Reserve().Delay())
+		ctxtime.Sleep(ctx, files.Reserve().Delay())
 		err := w.flush(ctx)
 		h.note(err)
 		if err != nil {
-			pause(ctx, failurePause)
+			ctxtime.Sleep(ctx, failurePause)
 		}
 	}
 	if err := w.flush(ctx); err != nil {
 		return fmt.Errorf("%d events are lost, because they could not be written to their folder: %w", w.waiting, err)
 	}
 	return nil
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }
 
 func (w *writer) flush(ctx context.Context) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
 // jobsEvery is how often a cluster is asked for the next job.
@@ -33,9 +34,7 @@ func (b *Board) WatchJobs(ctx context.Context, c Coordinator) error {
 			silent = true
 			b.happen(b.now(), "no coordinator answers")
 		}
-		select {
-		case <-time.After(jobsEvery):
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, jobsEvery) {
 			return nil
 		}
 	}
@@ -51,10 +50,7 @@ func (b *Board) WatchAlways(ctx context.Context, c Coordinator, refused func(err
 		if err := b.WatchJobs(ctx, c); err != nil {
 			refused(err)
 		}
-		select {
-		case <-time.After(refusedFor):
-		case <-ctx.Done():
-		}
+		ctxtime.Sleep(ctx, refusedFor)
 	}
 }
 

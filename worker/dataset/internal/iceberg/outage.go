@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
@@ -86,10 +87,8 @@ func (c *Catalog) get(ctx context.Context, address string, into any, advice stri
 		if at := c.contact.retryAt.Load(); at != nil {
 			wait = max(wait, time.Until(*at))
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, wait) {
 			return Outage{error: context.Cause(ctx)}
-		case <-time.After(wait):
 		}
 		err := c.getOnce(ctx, address, into, advice)
 		givenUp := time.Since(began) >= patience || attempt >= attemptsUnreached && !c.contact.reached.Load()

@@ -14,6 +14,9 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/fathom-train/fathom/proto/ctxtime"
+	"github.com/fathom-train/fathom/ps/filelock"
 )
 
 // Cache keeps copies of data in a directory, which processes may share. It has a folder
@@ -101,7 +104,7 @@ func (c *Cache) folder(key string) (*folder, error) {
 		if err != nil {
 			return fail(err)
 		}
-		if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_SH); err != nil {
+		if err := filelock.RLock(lock); err != nil {
 			return fail(errors.Join(err, lock.Close()))
 		}
 		if same(lock, lock.Name()) {
@@ -138,18 +141,16 @@ func (f *folder) make(ctx context.Context, name string, find func() (*os.File, e
 		if err != nil {
 			return nil, fmt.Errorf("write to the cache of data: %w", err)
 		}
-		err = syscall.Flock(int(out.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		err = filelock.TryLock(out)
 		if err == nil && same(out, path) {
 			return f.write(out, path, write)
 		}
 		out.Close()
-		if err != nil && !errors.Is(err, syscall.EWOULDBLOCK) {
+		if err != nil && !errors.Is(err, filelock.ErrLocked) {
 			return nil, fmt.Errorf("write to the cache of data: %w", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, lockPause) {
 			return nil, context.Cause(ctx)
-		case <-time.After(lockPause):
 		}
 	}
 }
@@ -270,7 +271,7 @@ func sizeOf(dir string) (n int64) {
 
 // unused takes the lock of a file, unless somebody has it.
 func unused(f *os.File) bool {
-	return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil && same(f, f.Name())
+	return filelock.TryLock(f) == nil && same(f, f.Name())
 }
 
 // removePart deletes a file unless somebody writes it.

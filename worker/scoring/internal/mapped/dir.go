@@ -18,6 +18,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/ps/diskspace"
+	"github.com/fathom-train/fathom/ps/filelock"
 )
 
 const (
@@ -87,25 +89,13 @@ func (d Dir) build(ctx context.Context, path string, c Content) (*File, error) {
 	return open(path, c.Bytes)
 }
 
-func lock(f *os.File, how int) error {
-	if err := unix.Flock(int(f.Fd()), how|unix.LOCK_NB); err != nil {
-		return fmt.Errorf("lock %s: %w", f.Name(), err)
-	}
-	return nil
-}
-
 // openAlone locks a file or directory until it is closed. It returns nil if another user has it locked.
 func openAlone(path string) (*os.File, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
+	f, err := filelock.OpenFile(path, os.O_RDONLY, 0)
+	if errors.Is(err, filelock.ErrLocked) {
+		return nil, nil
 	}
-	if err = lock(f, unix.LOCK_EX); err == nil {
-		return f, nil
-	} else if errors.Is(err, unix.EWOULDBLOCK) {
-		err = nil
-	}
-	return nil, errors.Join(err, f.Close())
+	return f, err
 }
 
 func (d Dir) awaitLock(ctx context.Context) (*os.File, error) {
@@ -134,11 +124,7 @@ func (d Dir) makeRoom(need uint64) error {
 		return err
 	}
 	for swept := false; ; swept = true {
-		var disk unix.Statfs_t
-		if err := unix.Statfs(d.Path, &disk); err != nil {
-			return fmt.Errorf("%s: %w", d.Path, err)
-		}
-		if free := disk.Bavail * uint64(disk.Bsize); free >= need || disk.Blocks == 0 { // some file systems tell no size
+		if free, known := diskspace.Free(d.Path); free >= need || !known {
 			return os.Mkdir(scratch, 0o777)
 		} else if swept {
 			return fmt.Errorf("%s has %s free: %w", d.Path, show.Bytes(free), unix.ENOSPC)

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/fathom-train/fathom/ps/filelock"
 )
 
 // ErrDamaged is wrapped by errors about a file that is not what was written.
@@ -64,7 +66,7 @@ func open(path string, size int) (_ *File, err error) {
 			err = errors.Join(err, f.Close())
 		}
 	}()
-	if err := lock(f.file, unix.LOCK_SH); err != nil {
+	if err := filelock.TryRLock(f.file); err != nil {
 		return nil, err
 	}
 	if info, err := f.file.Stat(); err != nil {
