@@ -54,6 +54,7 @@ spec:
       app.kubernetes.io/component: serve
       app.kubernetes.io/instance: clicks
       app.kubernetes.io/name: fathom
+  unhealthyPodEvictionPolicy: AlwaysAllow
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -136,6 +137,7 @@ metadata:
   name: clicks-serve
   namespace: ads
 spec:
+  progressDeadlineSeconds: 604800
   selector:
     matchLabels:
       app.kubernetes.io/component: serve
@@ -184,6 +186,7 @@ spec:
         - :8080
         - --grpc
         - :7070
+        - --wait
         - --credentials
         - /etc/fathom/credentials
         - --metrics
