@@ -54,6 +54,7 @@ throughput.`,
 	flags.StringVar(&o.Model, "model", "", app.ModelHelp+" (default an untrained DeepFM: 39 fields, width 16, layers 400, 400, 400)")
 	flags.IntVar(&o.Rows, "rows", 1_000_000, "embedding rows of the untrained model, divided evenly among its 39 fields")
 	flags.StringArrayVar(&o.Data, "data", nil, "file or URL with the records to send; may be given several times")
+	flags.StringVar(&o.Encoding, "encoding", "", "encoding of text files, such as windows-1252")
 	flags.StringVar(&o.Protocol, "protocol", "grpc", "grpc, http, or engine, which scores in this process without a network")
 	flags.IntVar(&o.Candidates, "candidates", 100, "records per request")
 	flags.IntVar(&o.Context, "context-fields", 0, "number of leading fields that all records of a request share; they are sent once")

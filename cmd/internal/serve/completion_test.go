@@ -76,3 +76,26 @@ func TestTheCatalogCompletesRecords(t *testing.T) {
 	}
 	same("/v1/predict", ids, `[{"tags": "a", "age": 40}, {"tags": "b", "age": 0.25}]`)
 }
+
+func TestACatalogIsReadInItsEncoding(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "items.csv")
+	if err := os.WriteFile(file, []byte("sku,tags,age\n1,a,3\n2,caf\xe9,0.5\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c := Config{Listen: "127.0.0.1:0", GRPC: "127.0.0.1:0", Catalog: []string{file}, Log: slog.New(slog.DiscardHandler)}
+	c.Models = clicks(t).Models
+	if _, err := New(t.Context(), c); err == nil || !strings.Contains(err.Error(), "items.csv:3: the text is not UTF-8") {
+		t.Errorf("without an encoding: %v", err)
+	}
+	c.Encoding = "windows-1252"
+	s, err := New(t.Context(), c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.close()
+	for _, f := range s.models {
+		if got := f.items().Cell(1, 1); got != "café" {
+			t.Errorf("the item has the tag %q", got)
+		}
+	}
+}

@@ -128,6 +128,8 @@ func (s Serving) validate() error {
 		return fmt.Errorf("%w: %q is not a name for objects: lower-case letters, digits and dashes", ErrOptions, s.Name)
 	case !pinned(s.Image):
 		return fmt.Errorf("%w: image %q must have a tag other than latest, or a digest", ErrOptions, s.Image)
+	case s.Encoding != "" && s.Catalog == "":
+		return fmt.Errorf("%w: an encoding needs a catalog", ErrOptions)
 	case s.Catalog != "" && !s.reaches(s.Catalog):
 		return fmt.Errorf("%w: catalog %q: the pods need a URL, or a claim that has it below %s", ErrOptions, s.Catalog, modelsPath)
 	case !s.reaches(s.Model):

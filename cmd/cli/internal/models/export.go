@@ -121,6 +121,7 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 			return trained.To(cmd.Context(), out, func(to trained.Destination) error {
 				switch none := from+shrunk == "" && len(args) == 0; {
 				case onnx:
+					o.encoding = r.records.reading.Encoding
 					return exportONNX(cmd.Context(), a, &o, f.Output, c.model, to, none, whole)
 				case rounds:
 					return exportRounded(cmd.Context(), a, &r, f.Output, c.model, to, none, whole)

@@ -1,6 +1,7 @@
 package models
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,8 @@ import (
 type onnxFlags struct {
 	format        string
 	lists, values []string
+	// encoding applies to the files of values. It is empty for the encoding of the model's job.
+	encoding string
 }
 
 const (
@@ -74,7 +77,7 @@ func exportONNX(ctx context.Context, a *app.App, f *onnxFlags, output app.Output
 	return withModels(ctx, model, to.Dir, whole, trained.Open, func(from *trained.Models) error {
 		o := onnx.Options{Lists: f.lists}
 		if len(f.values) > 0 {
-			d, err := valuesOf(ctx, from.Members[0].Job.Spec.Data, f.values)
+			d, err := valuesOf(ctx, from.Members[0].Job.Spec.Data, f.values, f.encoding)
 			if err != nil {
 				return err
 			}
@@ -95,7 +98,7 @@ func exportONNX(ctx context.Context, a *app.App, f *onnxFlags, output app.Output
 }
 
 // valuesOf returns the job's data settings with files as the test split.
-func valuesOf(ctx context.Context, d job.Data, files []string) (_ job.Data, err error) {
+func valuesOf(ctx context.Context, d job.Data, files []string, encoding string) (_ job.Data, err error) {
 	if d.Format == job.FormatSynthetic {
 		return d, fault.Input(errors.New("--values: the model was trained on generated data, which have no files"))
 	}
@@ -103,6 +106,7 @@ func valuesOf(ctx context.Context, d job.Data, files []string) (_ job.Data, err 
 		return d, err
 	}
 	d.Train, d.Valid, d.Test, d.Holdout = nil, nil, files, nil
+	d.Encoding = cmp.Or(encoding, d.Encoding)
 	return dataset.Fit(ctx, d)
 }
 

@@ -32,6 +32,7 @@ func (f *roundFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.precisions, "precision", nil, "quantize the embeddings: f16, f8, int8, int4, int3, int2 or int1; FIELD=PRECISION for one field")
 	cmd.Flags().StringVar(&f.budget, "quantize-to", "", "quantize the embeddings to fit a size, such as 64MiB or 10% of their size in float32")
 	cmd.Flags().StringArrayVar(&f.records.files, "data", nil, "with --quantize-to: file, glob, folder or URL with labelled records to measure the quantization error on")
+	cmd.Flags().StringVar(&f.records.reading.Encoding, "encoding", "", "encoding of the text files of --data or --values, such as windows-1252")
 	cmd.Flags().StringVar(&f.records.split, "split", "", "with --quantize-to: measure on a split of the model's job instead: train, valid or test")
 	cmd.Flags().StringVar(&f.records.root, "root", "", "with a budget: directory or URL that the names of data files are relative to (default the current directory, or for a serving budget that of the job)")
 	cmd.MarkFlagsMutuallyExclusive("precision", "quantize-to")
