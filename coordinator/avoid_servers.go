@@ -11,7 +11,7 @@ import (
 
 // judgeServer looks for faults in a server's newest report.
 func (l *leader) judgeServer(r *run, n *node, now time.Time) {
-	if r.place == nil {
+	if r.placement == nil {
 		n.inTouch = time.Time{}
 		return
 	}
@@ -19,8 +19,8 @@ func (l *leader) judgeServer(r *run, n *node, now time.Time) {
 	broken := ""
 	opening := false
 	isolated := false
-	for i := range r.place.Shards {
-		s := &r.place.Shards[i]
+	for i := range r.placement.Shards {
+		s := &r.placement.Shards[i]
 		m, hosts := s.hosted(n.name)
 		if !hosts {
 			continue
@@ -62,7 +62,7 @@ func (r *run) keepsUp(n *node) bool {
 }
 
 // soundOthers are the reports of a shard's replicas that serve on other nodes.
-func (l *leader) soundOthers(r *run, s *shardPlace, n *node, now time.Time) (sound []*proto.GroupReport) {
+func (l *leader) soundOthers(r *run, s *shardPlacement, n *node, now time.Time) (sound []*proto.GroupReport) {
 	for _, m := range s.Members {
 		g := r.reportOf(s, m, l.nodes)
 		if m.Node != n.name && g.GetError() == "" && g.GetHasData() && l.nodes[m.Node].alive(now) {
@@ -105,7 +105,7 @@ func (l *leader) judgeMemory(r *run, n *node, now time.Time) {
 // relievable reports whether a larger server can take over one of a server's replicas, or is doing so.
 func (l *leader) relievable(r *run, n *node, now time.Time) bool {
 	limit := n.report.GetMemoryLimit()
-	if r == nil || r.place == nil || limit == 0 {
+	if r == nil || r.placement == nil || limit == 0 {
 		return false
 	}
 	var largest uint64
@@ -117,9 +117,9 @@ func (l *leader) relievable(r *run, n *node, now time.Time) bool {
 		if largest == 0 {
 			largest = r.largestShard(l.nodes)
 		}
-		for i := range r.place.Shards {
-			own, here := r.place.Shards[i].hosted(n.name)
-			_, there := r.place.Shards[i].hosted(o.name)
+		for i := range r.placement.Shards {
+			own, here := r.placement.Shards[i].hosted(n.name)
+			_, there := r.placement.Shards[i].hosted(o.name)
 			if here && (own.Role == leaving || !there && !o.full(largest)) {
 				return true
 			}

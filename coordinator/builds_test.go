@@ -15,7 +15,7 @@ func TestDifferentBuildsAreTold(t *testing.T) {
 	now := time.Now()
 	l := &leader{nodes: map[string]*node{}}
 	join := func(name, build string) {
-		l.nodes[name] = &node{name: name, heard: now, link: &link{}, report: &proto.NodeReport{Build: build}}
+		l.nodes[name] = &node{name: name, heard: now, stream: &joinStream{}, report: &proto.NodeReport{Build: build}}
 	}
 	join("ps-0", "v1.1.0")
 	join("worker-0", "v1.1.0")

@@ -42,7 +42,7 @@ type checkpoints struct {
 	retryAt time.Time
 	// failures counts the attempts that came to nothing.
 	failures int
-	place    placeTry
+	dirCheck dirCheck
 	// resuming says that this leader has begun to look for a checkpoint to continue from, unlisted why it has to wait.
 	resuming bool
 	unlisted string
@@ -75,8 +75,8 @@ type attempt struct {
 	waiters    []waiter
 }
 
-// errNoPlace says that a job has nowhere to put checkpoints.
-var errNoPlace = errors.New("the job has no spec.checkpoint.dir: set it to a directory that all servers reach, or to an s3:// URL, or start the coordinator with --checkpoint-dir")
+// errNoCheckpointDir says that a job has nowhere to put checkpoints.
+var errNoCheckpointDir = errors.New("the job has no spec.checkpoint.dir: set it to a directory that all servers reach, or to an s3:// URL, or start the coordinator with --checkpoint-dir")
 
 // at returns the checkpoint of a step of the present generation, and asks for one when
 // there is none yet. Its caller must keep the shards from going past the step, which is
@@ -85,7 +85,7 @@ var errNoPlace = errors.New("the job has no spec.checkpoint.dir: set it to a dir
 func (c *checkpoints) at(step uint64) (info *proto.CheckpointInfo, ok bool) {
 	r := c.run
 	if r.job.Spec.Checkpoint.Dir == "" {
-		r.fail(true, "%v", errNoPlace)
+		r.fail(true, "%v", errNoCheckpointDir)
 		return nil, false
 	}
 	for _, info := range r.position.status.GetCheckpoints() {
@@ -101,9 +101,9 @@ func (c *checkpoints) at(step uint64) (info *proto.CheckpointInfo, ok bool) {
 // what is complete. The caller holds mu.
 func (c *checkpoints) tend(ctx context.Context, now time.Time) {
 	r := c.run
-	c.tryPlace(ctx, now)
+	c.checkDir(ctx, now)
 	c.resume(ctx)
-	if r.place == nil || !r.place.Formed || r.phase() == proto.Phase_PHASE_STARTING || !r.located() {
+	if r.placement == nil || !r.placement.Formed || r.phase() == proto.Phase_PHASE_STARTING || !r.located() {
 		return
 	}
 	if s := r.position.stage(); (s == stageScoringFile || s == stageFittingBlend) && r.position.lastStep == r.position.start {
@@ -202,7 +202,7 @@ func (c *checkpoints) setAttempt(step uint64, tries int, waiters []waiter, now t
 		waiters = append(waiters, old.waiters...)
 	}
 	l.attempts++
-	n := len(r.place.Shards)
+	n := len(r.placement.Shards)
 	c.attempt = &attempt{
 		id: fmt.Sprintf("%x-%d", l.rights.Term(), l.attempts), step: step, tries: tries, begun: now,
 		location: checkpoint.Join(r.job.Spec.Checkpoint.Dir, checkpoint.Name(r.groupJob(), step)),
@@ -227,7 +227,7 @@ func (c *checkpoints) tendAttempt(ctx context.Context, a *attempt, now time.Time
 	}
 	c.chooseWriters(now)
 	missing := 0
-	for i, s := range r.place.Shards {
+	for i, s := range r.placement.Shards {
 		if a.files[i] != nil {
 			continue
 		}

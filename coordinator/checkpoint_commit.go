@@ -166,11 +166,11 @@ func (c *checkpoints) manifest(a *attempt) (*checkpoint.Manifest, error) {
 	m.Snapshot = r.snapshot
 	m.Measured, m.MeasuredScores = at.status.GetFinalStage().GetMeasured(), checkpoint.MeasuredScoresOf(at.status)
 	var parts [][hashBytes]byte
-	for i, s := range r.place.Shards {
+	for i, s := range r.placement.Shards {
 		f := a.files[i]
 		file := checkpoint.File{Shard: s.ID, Lo: s.Lo, Hi: s.Hi, Name: f.GetName(), Bytes: int64(f.GetBytes()),
 			SHA256: hex.EncodeToString(f.GetSha256()), Rows: f.GetRows()}
-		for _, d := range denseOf(s.ID, r.place.Dense, len(r.layout.dense)) {
+		for _, d := range denseOf(s.ID, r.placement.Dense, len(r.layout.dense)) {
 			file.Dense = append(file.Dense, uint32(r.layout.dense[d].ID))
 		}
 		var sum [hashBytes]byte

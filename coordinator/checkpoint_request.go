@@ -106,7 +106,7 @@ func (l *leader) requestCheckpoint(e *entry, pin bool) (<-chan checkpointResult,
 	case r == nil || r.entry != e:
 		return nil, fmt.Errorf("job %s is %s: only a job that trains can be checkpointed", e.name, phaseName(e.phase()))
 	case r.job.Spec.Checkpoint.Dir == "":
-		return nil, errNoPlace
+		return nil, errNoCheckpointDir
 	case r.phase() == proto.Phase_PHASE_STARTING:
 		return nil, fmt.Errorf("job %s is still starting", e.name)
 	}

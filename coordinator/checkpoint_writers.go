@@ -14,7 +14,7 @@ import (
 // still take a view if it has not reached the step.
 func (c *checkpoints) chooseWriters(now time.Time) {
 	l, r := c.leader, c.run
-	for i, s := range r.place.Shards {
+	for i, s := range r.placement.Shards {
 		a := c.attempt
 		if a.files[i] != nil || c.serves(a.writers[i], s.ID, now) {
 			continue
@@ -62,7 +62,7 @@ func (c *checkpoints) writes() string {
 		return ""
 	}
 	var written, size uint64
-	for i, s := range c.run.place.Shards {
+	for i, s := range c.run.placement.Shards {
 		if f := a.files[i]; f != nil {
 			written, size = written+f.GetBytes(), size+f.GetBytes()
 			continue

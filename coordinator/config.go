@@ -56,7 +56,7 @@ type Config struct {
 	// KeepJobs is how many of each person's ended jobs keep their checkpoints in CheckpointDir. With 0, all do.
 	KeepJobs int
 	// Allowed confines the jobs of the role submitter.
-	Allowed Places
+	Allowed AllowedLocations
 	// OneVersion pauses jobs while a server or a worker has another version of fathom than the coordinator.
 	OneVersion bool
 	// Storage lets the coordinator follow files, publish models, and continue from a model store. With nil, it does none of these.

@@ -137,7 +137,7 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 	if asked.Keep = r.GetKeep(); asked.Keep {
 		usual = cmp.Or(usual, l.localDir)
 		if j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, usual); j.Spec.Checkpoint.Dir == "" {
-			return nil, fmt.Errorf("the next job would destroy this job's model, because %w", errNoPlace)
+			return nil, fmt.Errorf("the next job would destroy this job's model, because %w", errNoCheckpointDir)
 		}
 	}
 	asked.Expires = usual != "" && cmp.Or(j.Spec.Checkpoint.Dir, usual) == usual
@@ -193,7 +193,7 @@ func (l *leader) admit(ctx context.Context, j *job.Job, restore string) (a *admi
 		return nil, err
 	}
 	if setting, otherwise := a.job.LacksCheckpointDir(); setting != "" {
-		return nil, fmt.Errorf("%s: %w%s", setting, errNoPlace, otherwise)
+		return nil, fmt.Errorf("%s: %w%s", setting, errNoCheckpointDir, otherwise)
 	}
 	if a.spec = a.job.JSON(); len(a.spec) > specBytesMax {
 		return nil, fmt.Errorf("the spec with its defaults has %d bytes, at most %d are accepted", len(a.spec), specBytesMax)

@@ -16,7 +16,7 @@ import (
 func (c *controlService) Groups(ctx context.Context, r *proto.StatusRequest) (reply *proto.GroupsReply, err error) {
 	_, _, err = c.lookAt(ctx, r.GetJob(), func(l *leader, e *entry) error {
 		hosted := l.hosted()
-		if hosted == nil || hosted.entry != e || e.place == nil {
+		if hosted == nil || hosted.entry != e || e.placement == nil {
 			return status.Errorf(codes.FailedPrecondition, "the servers do not hold job %s any more, or not yet", e.name)
 		}
 		reply = &proto.GroupsReply{Job: e.groupJob(), Run: e.groupRun(), Generation: e.position.generation, Shards: l.routesOf(hosted, time.Now()), Replicas: l.replicaStatuses(hosted)}
@@ -30,8 +30,8 @@ func (c *controlService) Groups(ctx context.Context, r *proto.StatusRequest) (re
 
 // replicaStatuses are those of a run's replicas, by shard.
 func (l *leader) replicaStatuses(r *run) (all []*proto.ReplicaStatus) {
-	for i := range r.place.Shards {
-		s := &r.place.Shards[i]
+	for i := range r.placement.Shards {
+		s := &r.placement.Shards[i]
 		for _, m := range s.Members {
 			state := &proto.ReplicaStatus{Shard: uint32(s.ID), Node: m.Node, Trouble: "its server has not reported it"}
 			if g := r.reportOf(s, m, l.nodes); g != nil {

@@ -18,7 +18,7 @@ func (s *Service) Dispensable(server string) error {
 	defer l.mu.Unlock()
 	r := l.hosted()
 	now := time.Now()
-	if r == nil || r.place == nil || !r.place.Formed {
+	if r == nil || r.placement == nil || !r.placement.Formed {
 		return nil
 	}
 	saved := r.ended() && !r.unsaved()
@@ -26,8 +26,8 @@ func (s *Service) Dispensable(server string) error {
 	if saved || givenUp {
 		return nil
 	}
-	for i := range r.place.Shards {
-		shard := &r.place.Shards[i]
+	for i := range r.placement.Shards {
+		shard := &r.placement.Shards[i]
 		if _, hosted := shard.hosted(server); !hosted {
 			continue
 		}

@@ -32,7 +32,7 @@ func (l *leader) domainOf(n *node) placement.Domain {
 // zone, that host or zone. A zone counts only if the servers are in several.
 func (l *leader) concentrated(r *run) (hosts, zones []string) {
 	replicas := r.job.Spec.Cluster.Replicas
-	if r.place == nil || replicas < 2 {
+	if r.placement == nil || replicas < 2 {
 		return nil, nil
 	}
 	first, several := "", false
@@ -42,7 +42,7 @@ func (l *leader) concentrated(r *run) (hosts, zones []string) {
 		several = several || zone != "" && zone != first
 	}
 	var held []placement.Domain
-	for _, s := range r.place.Shards {
+	for _, s := range r.placement.Shards {
 		held = held[:0]
 		for _, m := range s.Members {
 			if n := l.nodes[m.Node]; n != nil && m.votes() {
@@ -76,5 +76,5 @@ func (l *leader) domainWarning(r *run) string {
 		names = append(names[:reasonsMax], "...")
 	}
 	return fmt.Sprintf("; warning: %d of %d shards have most of their replicas %s (%s) and would not survive its loss",
-		shards, len(r.place.Shards), where, strings.Join(names, ", "))
+		shards, len(r.placement.Shards), where, strings.Join(names, ", "))
 }

@@ -24,7 +24,7 @@ const (
 // may still be waited for.
 func (r *run) final(nodes map[string]*node, now time.Time) (groups []*proto.GroupReport, ok bool) {
 	lagging := false
-	for _, s := range r.place.Shards {
+	for _, s := range r.placement.Shards {
 		var at *proto.GroupReport
 		for _, m := range s.Members {
 			n := nodes[m.Node]
@@ -122,11 +122,11 @@ func addIDs(sum, more []*proto.IdCount, fields []job.Field) []*proto.IdCount {
 // newest returns, for every shard, the report of a replica with the largest
 // version; shards nobody reports are left out.
 func (r *run) newest(nodes map[string]*node) []*proto.GroupReport {
-	if r.place == nil {
+	if r.placement == nil {
 		return nil
 	}
 	var groups []*proto.GroupReport
-	for _, s := range r.place.Shards {
+	for _, s := range r.placement.Shards {
 		var at *proto.GroupReport
 		for _, m := range s.Members {
 			if g := r.reportOf(&s, m, nodes); g != nil && g.GetError() == "" && (at == nil || g.GetVersion() > at.GetVersion()) {

@@ -173,10 +173,10 @@ func (h host) Published(number uint64, at *proto.Publication) *follower.Write {
 
 func (h host) Stranded(number uint64) bool {
 	r := h.l.active()
-	if r == nil || r.number != number || r.place == nil {
+	if r == nil || r.number != number || r.placement == nil {
 		return false
 	}
-	for _, s := range r.place.Shards {
+	for _, s := range r.placement.Shards {
 		failing := 0
 		for _, m := range s.Members {
 			if n := h.l.nodes[m.Node]; n != nil && n.group(r.groupJob(), uint32(s.ID)).GetError() != "" {

@@ -127,11 +127,11 @@ func (l *leader) reform(r *run, now time.Time, from *origin, then target, change
 		p.placed = true
 		p.origin, p.then = from, &then
 	})...)
-	w.ops = append(w.ops, store.Delete(l.keys.place(r.number)))
+	w.ops = append(w.ops, store.Delete(l.keys.placement(r.number)))
 	install := w.apply
 	w.apply = func() {
-		r.before = r.entry.place
-		r.entry.place = nil
+		r.before = r.entry.placement
+		r.entry.placement = nil
 		r.forgetShards()
 		install()
 		l.log.Info("the tables are rebuilt", "job", r.name, "generation", r.position.generation, "from", from)
@@ -143,8 +143,8 @@ func (l *leader) reform(r *run, now time.Time, from *origin, then target, change
 // were formed; empty: there is none. There is nobody to take its data from yet, and
 // it must not vote with what it has left.
 func (r *run) lostMember(nodes map[string]*node) string {
-	for i := range r.place.Shards {
-		s := &r.place.Shards[i]
+	for i := range r.placement.Shards {
+		s := &r.placement.Shards[i]
 		for _, m := range s.Members {
 			if r.reportOf(s, m, nodes).GetLost() {
 				return m.Node
@@ -168,10 +168,10 @@ func (l *leader) disband(r *run, now time.Time, changes ...func(p *position)) *w
 		p.generation++
 		p.placed = true
 	})...)
-	w.ops = append(w.ops, store.Delete(l.keys.place(r.number)))
+	w.ops = append(w.ops, store.Delete(l.keys.placement(r.number)))
 	install := w.apply
 	w.apply = func() {
-		r.entry.place = nil
+		r.entry.placement = nil
 		r.forgetShards()
 		install()
 	}
@@ -217,7 +217,7 @@ func (r *run) checkOrigin(nodes map[string]*node) (ok bool) {
 		return true
 	}
 	groups := r.newest(nodes)
-	if len(groups) != len(r.place.Shards) {
+	if len(groups) != len(r.placement.Shards) {
 		return false
 	}
 	begins := from.Step

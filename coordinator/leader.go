@@ -49,12 +49,12 @@ type leader struct {
 	// replaceAfter is how long a server may be gone before others take over its
 	// replicas.
 	replaceAfter  time.Duration
-	oneVersion    bool   // see Config
-	checkpointDir string // likewise
-	localDir      string // likewise
-	initial       []byte // Config.Submit
-	allowed       Places // likewise
-	keepJobs      int    // likewise
+	oneVersion    bool             // see Config
+	checkpointDir string           // likewise
+	localDir      string           // likewise
+	initial       []byte           // Config.Submit
+	allowed       AllowedLocations // likewise
+	keepJobs      int              // likewise
 	// relays is Config.Relays.
 	relays func(*job.Job, []int) bool
 	// outage is the wait for storage outside of a job.
@@ -322,7 +322,7 @@ func (l *leader) expire(now time.Time) {
 			l.log.Info("node is back", "node", name, "role", n.role)
 		}
 		n.dead = dead
-		if dead && n.link == nil && now.Sub(n.deadSince) > nodeForget {
+		if dead && n.stream == nil && now.Sub(n.deadSince) > nodeForget {
 			delete(l.nodes, name)
 		}
 	}

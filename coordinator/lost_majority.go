@@ -33,7 +33,7 @@ func (m majorityLoss) overdue(now time.Time) bool {
 }
 
 // countVoters returns how many voters a shard has, how many of them are away, and how many have lost their data.
-func (r *run) countVoters(s *shardPlace, nodes map[string]*node, now time.Time) (voters, away, empty int) {
+func (r *run) countVoters(s *shardPlacement, nodes map[string]*node, now time.Time) (voters, away, empty int) {
 	for _, m := range s.Members {
 		if m.Role == learning {
 			continue
@@ -58,9 +58,9 @@ func (r *run) countVoters(s *shardPlace, nodes map[string]*node, now time.Time) 
 // would take to train the lost steps again.
 func (l *leader) noteMajorityLoss(r *run, now time.Time) {
 	lacking, mayReturn := false, true
-	if r.place != nil && r.place.Formed {
-		for i := range r.place.Shards {
-			s := &r.place.Shards[i]
+	if r.placement != nil && r.placement.Formed {
+		for i := range r.placement.Shards {
+			s := &r.placement.Shards[i]
 			voters, away, empty := r.countVoters(s, l.nodes, now)
 			if 2*(away+empty) >= voters && r.leaderOf(*s, l.nodes, now) == "" {
 				lacking = true
@@ -123,10 +123,10 @@ func (l *leader) startOver(r *run, now time.Time) *write {
 	s.Notices = slices.DeleteFunc(s.Notices, func(n *proto.Notice) bool { return strings.HasPrefix(n.GetText(), restartNotice) })
 	s.Notices = append(s.Notices, &proto.Notice{Text: fmt.Sprintf("%s at step %d, so the lost steps are trained again; that does not change the model", restartNotice, step)})
 	w := l.setPosition(r.entry, now, func(p *position) { *p = *beginning })
-	w.ops = append(w.ops, store.Delete(l.keys.place(r.number)), store.Delete(l.keys.search(r.number)))
+	w.ops = append(w.ops, store.Delete(l.keys.placement(r.number)), store.Delete(l.keys.search(r.number)))
 	return w.and(&write{apply: func() {
 		r.checkpoints.abandon(fmt.Errorf("job %s has no checkpoint of this step, because %s", r.name, restartNotice))
-		r.entry.place = nil
+		r.entry.placement = nil
 		r.entry.record = nil
 		l.run = nil
 		l.log.Warn(restartNotice+": the job goes on from its newest checkpoint, or from its beginning", "job", r.name, "step", step)

@@ -76,7 +76,7 @@ func TestHalfOfTheVotersAreNoMajority(t *testing.T) {
 		{5, 1, 1, 0},
 	} {
 		l := &leader{nodes: map[string]*node{}, replaceAfter: time.Minute}
-		var s shardPlace
+		var s shardPlacement
 		for i := range c.voters {
 			m := member{Node: fmt.Sprint("ps-", i)}
 			if i < c.empty {
@@ -87,7 +87,7 @@ func TestHalfOfTheVotersAreNoMajority(t *testing.T) {
 				l.nodes[m.Node] = &node{name: m.Node, heard: now, broken: now}
 			}
 		}
-		e := &entry{position: &position{}, place: &place{Formed: true, Shards: []shardPlace{s}}}
+		e := &entry{position: &position{}, placement: &jobPlacement{Formed: true, Shards: []shardPlacement{s}}}
 		r := &run{entry: e, shards: []shardState{{}}}
 		l.noteMajorityLoss(r, now)
 		if r.loss.patience != c.waits {

@@ -67,7 +67,7 @@ func (l *leader) goneMember(r *run, now time.Time) string {
 	if len(chosen) < r.job.Spec.Cluster.Replicas {
 		patience = min(serverPatience, l.replaceAfter)
 	}
-	for i, s := range r.place.Shards {
+	for i, s := range r.placement.Shards {
 		for _, m := range s.Members {
 			n := l.nodes[m.Node]
 			switch {
@@ -93,7 +93,7 @@ func replicasOn(pools map[string][]string) (replicas int) {
 }
 
 // complete adds a learner to a shard that began with too few replicas.
-func (l *leader) complete(r *run, s *shardPlace, now time.Time) (news []string) {
+func (l *leader) complete(r *run, s *shardPlacement, now time.Time) (news []string) {
 	if len(s.Members) >= r.job.Spec.Cluster.Replicas || s.changing() || r.ended() {
 		return nil
 	}

@@ -90,7 +90,7 @@ func (m *membership) ReportEvaluation(ctx context.Context, b *proto.EvaluationBl
 
 // join takes a node in, or back. A newer process of the same node replaces the
 // older one at once; an older one has to wait until the newer is gone.
-func (l *leader) join(r *proto.NodeReport) (*link, error) {
+func (l *leader) join(r *proto.NodeReport) (*joinStream, error) {
 	if err := checkReport(r); err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
@@ -101,21 +101,21 @@ func (l *leader) join(r *proto.NodeReport) (*link, error) {
 	switch {
 	case n == nil && len(l.nodes) >= nodesMax:
 		return nil, status.Errorf(codes.ResourceExhausted, "the cluster has %d nodes, the most it can have", len(l.nodes))
-	case n != nil && n.alive(now) && n.link != nil && r.GetIncarnation() < n.incarnation:
+	case n != nil && n.alive(now) && n.stream != nil && r.GetIncarnation() < n.incarnation:
 		return nil, status.Errorf(codes.Aborted, "a newer process of node %s is a member", r.GetNode())
 	}
-	k := &link{node: r.GetNode(), changed: make(chan struct{}, 1), closed: make(chan struct{})}
+	k := &joinStream{node: r.GetNode(), changed: make(chan struct{}, 1), closed: make(chan struct{})}
 	if n == nil || n.incarnation != r.GetIncarnation() || n.role != r.GetRole() {
-		if n != nil && n.link != nil {
-			close(n.link.closed)
+		if n != nil && n.stream != nil {
+			close(n.stream.closed)
 		}
 		n = &node{name: r.GetNode(), role: r.GetRole(), incarnation: r.GetIncarnation()}
 		l.nodes[n.name] = n
 		l.log.Info("node joins", "node", n.name, "role", n.role, "address", r.GetAddress())
-	} else if n.link != nil {
-		close(n.link.closed)
+	} else if n.stream != nil {
+		close(n.stream.closed)
 	}
-	n.link = k
+	n.stream = k
 	if n.order != nil {
 		k.announce()
 	}
@@ -127,20 +127,20 @@ func (l *leader) join(r *proto.NodeReport) (*link, error) {
 }
 
 // leave notes that a stream broke.
-func (l *leader) leave(k *link) {
+func (l *leader) leave(k *joinStream) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if n := l.nodes[k.node]; n != nil && n.link == k {
-		n.link, n.broken = nil, time.Now()
+	if n := l.nodes[k.node]; n != nil && n.stream == k {
+		n.stream, n.broken = nil, time.Now()
 	}
 }
 
 // noteReport takes in a report that came over a link.
-func (l *leader) noteReport(k *link, r *proto.NodeReport) error {
+func (l *leader) noteReport(k *joinStream, r *proto.NodeReport) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := l.nodes[k.node]
-	if n == nil || n.link != k {
+	if n == nil || n.stream != k {
 		return status.Error(codes.Aborted, "another process of this node has joined")
 	}
 	if r.GetNode() != n.name || r.GetRole() != n.role || r.GetIncarnation() != n.incarnation {
@@ -212,10 +212,10 @@ func (r *run) noteWorker(n *node, before *proto.NodeReport, now time.Time) {
 }
 
 // orderOf is what the node of the link is to do; nil when it may go on.
-func (l *leader) orderOf(k *link) *proto.NodeOrder {
+func (l *leader) orderOf(k *joinStream) *proto.NodeOrder {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if n := l.nodes[k.node]; n != nil && n.link == k {
+	if n := l.nodes[k.node]; n != nil && n.stream == k {
 		return n.order
 	}
 	return nil

@@ -37,7 +37,7 @@ type node struct {
 	incarnation uint64
 	report      *proto.NodeReport // the newest; never nil
 	heard       time.Time         // when it came
-	link        *link             // nil while the stream is broken
+	stream      *joinStream       // nil while the stream is broken
 	broken      time.Time         // when it broke
 	dead        bool              // as of the last look
 	deadSince   time.Time
@@ -52,8 +52,8 @@ type node struct {
 	encoded     []byte           // order, without its revision
 }
 
-// link is one Join stream.
-type link struct {
+// joinStream is the leader's end of one node's Join stream.
+type joinStream struct {
 	node    string
 	changed chan struct{} // capacity 1: there is an order not sent yet
 	closed  chan struct{} // closed when another stream of the node took over
@@ -61,7 +61,7 @@ type link struct {
 
 // alive reports whether the node counts as a member now.
 func (n *node) alive(now time.Time) bool {
-	if n.link == nil && now.Sub(n.broken) > streamGrace {
+	if n.stream == nil && now.Sub(n.broken) > streamGrace {
 		return false
 	}
 	return now.Sub(n.heard) <= nodeTTL

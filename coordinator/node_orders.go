@@ -31,7 +31,7 @@ func (l *leader) eligible(r *run, now time.Time) []string {
 // leavers are the workers that are about to end.
 func (l *leader) leavers(now time.Time) (names []string) {
 	for _, n := range l.nodes {
-		if n.report.GetLeaving() && n.link != nil && n.alive(now) {
+		if n.report.GetLeaving() && n.stream != nil && n.alive(now) {
 			names = append(names, n.name)
 		}
 	}
@@ -84,7 +84,7 @@ func (l *leader) shareOut(now time.Time) {
 func (l *leader) refreshOrders(now time.Time) {
 	routes := l.routes(now)
 	var leaders []string
-	if r := l.hosted(); r != nil && r.place != nil {
+	if r := l.hosted(); r != nil && r.placement != nil {
 		leaders = l.leaders(r, now)
 	}
 	for _, n := range l.nodes {
@@ -106,13 +106,13 @@ func (l *leader) refreshOrders(now time.Time) {
 		want.Revision = l.revision
 		n.order = want
 		l.metrics.orders.Inc()
-		if n.link != nil {
-			n.link.announce()
+		if n.stream != nil {
+			n.stream.announce()
 		}
 	}
 }
 
-func (k *link) announce() {
+func (k *joinStream) announce() {
 	select {
 	case k.changed <- struct{}{}:
 	default:
@@ -163,7 +163,7 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 	switch r.phase() {
 	case proto.Phase_PHASE_TRAINING:
 		w.Task, w.Epoch, w.LastStep = proto.Task_TASK_TRAIN, r.position.status.GetEpoch(), r.orderedStep()
-		w.LearningRateFactor, w.Relayed, w.Opening = r.position.factor, r.place.Relayed, r.opening(l.nodes)
+		w.LearningRateFactor, w.Relayed, w.Opening = r.position.factor, r.placement.Relayed, r.opening(l.nodes)
 		if r.position.inFinalStage() {
 			w.Split = job.SplitNewest
 		}
@@ -204,22 +204,22 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 		return w
 	}
 	w.Start = r.position.start
-	w.MapVersion, w.Routes = r.place.MapVersion, routes
+	w.MapVersion, w.Routes = r.placement.MapVersion, routes
 	return w
 }
 
 // routes reports where the active job's shards are.
 func (l *leader) routes(now time.Time) []*proto.ShardRoute {
 	r := l.active()
-	if r == nil || r.place == nil {
+	if r == nil || r.placement == nil {
 		return nil
 	}
 	return l.routesOf(r, now)
 }
 
 func (l *leader) routesOf(r *run, now time.Time) []*proto.ShardRoute {
-	routes := make([]*proto.ShardRoute, len(r.place.Shards))
-	for i, s := range r.place.Shards {
+	routes := make([]*proto.ShardRoute, len(r.placement.Shards))
+	for i, s := range r.placement.Shards {
 		routes[i] = &proto.ShardRoute{Shard: uint32(s.ID), KeyLo: s.Lo, KeyHi: s.Hi,
 			Leader: r.leaderOf(s, l.nodes, now)}
 		for j, m := range r.members(s, l.nodes) {
@@ -227,7 +227,7 @@ func (l *leader) routesOf(r *run, now time.Time) []*proto.ShardRoute {
 				routes[i].Members = append(routes[i].Members, &proto.Member{Node: m.GetNode(), Address: m.GetAddress()})
 			}
 		}
-		for _, d := range denseOf(s.ID, r.place.Dense, len(r.layout.dense)) {
+		for _, d := range denseOf(s.ID, r.placement.Dense, len(r.layout.dense)) {
 			routes[i].Dense = append(routes[i].Dense, uint32(r.layout.dense[d].ID))
 		}
 	}
@@ -238,19 +238,19 @@ func (l *leader) routesOf(r *run, now time.Time) []*proto.ShardRoute {
 // the last one until the next begins.
 func (l *leader) groupOrders(n *node, leaders []string) []*proto.GroupOrder {
 	r := l.hosted()
-	if r == nil || r.place == nil {
+	if r == nil || r.placement == nil {
 		return nil
 	}
 	var groups []*proto.GroupOrder
-	for i := range r.place.Shards {
-		s := r.place.Shards[i]
+	for i := range r.placement.Shards {
+		s := r.placement.Shards[i]
 		own, ok := s.hosted(n.name)
 		if !ok {
 			continue
 		}
 		order := &proto.GroupOrder{
 			Job: r.groupJob(), Shard: uint32(s.ID), KeyLo: s.Lo, KeyHi: s.Hi, Members: r.members(s, l.nodes),
-			Bootstrap: !r.place.Formed && !r.ended(), Schema: r.schema(s.ID), NotifyVersion: r.position.lastStep,
+			Bootstrap: !r.placement.Formed && !r.ended(), Schema: r.schema(s.ID), NotifyVersion: r.position.lastStep,
 			Replica: own.Replica, Leader: leaders[i], Checkpoint: r.checkpoints.orderOf(i, n.name), Recomputes: r.recomputes(), Fence: r.submitted.Allowlist,
 		}
 		if r.shards[s.ID].diverged[own.id()] {

@@ -105,7 +105,7 @@ func (l *leader) outageOf(r *run, now time.Time) string {
 			}
 		}
 	}
-	if r.checkpoints.wait() != "" || r.checkpoints.awaitsPlace() {
+	if r.checkpoints.wait() != "" || r.checkpoints.awaitsDir() {
 		return r.checkpoints.failure
 	}
 	return r.checkpoints.unlisted

@@ -145,7 +145,7 @@ func (l *leader) startNext(now time.Time) *write {
 		})
 		return w.and(&write{apply: func() {
 			if l.run != nil {
-				r.before = l.run.place
+				r.before = l.run.placement
 			}
 			if l.run != nil && l.run.unsaved() {
 				l.held = l.run
@@ -164,12 +164,12 @@ func (l *leader) startNext(now time.Time) *write {
 // passOver is the write by which a job without enough servers, or without its storage, lets the next one pass, or nil.
 func (l *leader) passOver(r *run, now time.Time) *write {
 	if l.holdsUp(r, now) {
-		if r.place != nil {
+		if r.placement != nil {
 			return l.requeue(r, l.disband(r, now, stagePending.enter), now)
 		}
 		return l.requeue(r, l.setPosition(r.entry, now, stagePending.enter), now)
 	}
-	if r.place != nil || !l.makesDo(now) || l.placeable(r.entry, now) {
+	if r.placement != nil || !l.makesDo(now) || l.placeable(r.entry, now) {
 		return nil
 	}
 	waiting := l.queue(now)

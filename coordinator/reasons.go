@@ -83,11 +83,11 @@ const slowSpeed = 0.7
 
 // shortShards counts the shards that have fewer replicas in service than the job asks for.
 func (l *leader) shortShards(r *run, now time.Time) (short int) {
-	if r == nil || r.place == nil || !r.place.Formed {
+	if r == nil || r.placement == nil || !r.placement.Formed {
 		return 0
 	}
-	for i := range r.place.Shards {
-		s := &r.place.Shards[i]
+	for i := range r.placement.Shards {
+		s := &r.placement.Shards[i]
 		serving := 0
 		for _, m := range s.Members {
 			g := r.reportOf(s, m, l.nodes)
@@ -104,12 +104,12 @@ func (l *leader) shortShards(r *run, now time.Time) (short int) {
 
 // goneReplicas names the dead servers that a run has replicas on. It trains without them, but may not survive the next loss.
 func (l *leader) goneReplicas(r *run, told string, now time.Time) (all []string) {
-	if r.place == nil {
+	if r.placement == nil {
 		return nil
 	}
 	shards := map[string]int{}
 	short := 0 // shards that have begun without a replica
-	for _, s := range r.place.Shards {
+	for _, s := range r.placement.Shards {
 		if len(s.Members) < r.job.Spec.Cluster.Replicas {
 			short++
 		}
@@ -126,11 +126,11 @@ func (l *leader) goneReplicas(r *run, told string, now time.Time) (all []string)
 		}
 	}
 	if short > 0 && len(shards) == 0 {
-		return []string{fmt.Sprintf("%d of %d shards lack a replica, for want of a server", short, len(r.place.Shards))}
+		return []string{fmt.Sprintf("%d of %d shards lack a replica, for want of a server", short, len(r.placement.Shards))}
 	}
 	for name, n := range shards {
 		if gone := name + " is gone"; !strings.Contains(told, gone) {
-			all = append(all, fmt.Sprintf("%s, so %d of %d shards lack a replica", gone, n, len(r.place.Shards)))
+			all = append(all, fmt.Sprintf("%s, so %d of %d shards lack a replica", gone, n, len(r.placement.Shards)))
 		}
 	}
 	return all

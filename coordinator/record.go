@@ -156,10 +156,10 @@ type positionRecord struct {
 	CPU map[string]float64 `json:"cpu_seconds,omitempty"`
 }
 
-// place is where a job's shards are.
-type place struct {
-	MapVersion uint64       `json:"map_version"`
-	Shards     []shardPlace `json:"shards"`
+// jobPlacement says which servers hold a job's shards. It is the job's record "place".
+type jobPlacement struct {
+	MapVersion uint64           `json:"map_version"`
+	Shards     []shardPlacement `json:"shards"`
 	// Dense names the shard of every dense tensor.
 	Dense []shard.ID `json:"dense"`
 	// Relayed says that the dense tensors go through the relays. It decides what pushes contain, so it never changes within a run.
@@ -169,7 +169,8 @@ type place struct {
 	Formed bool `json:"formed"`
 }
 
-type shardPlace struct {
+// shardPlacement is the key range of a shard, and its replicas.
+type shardPlacement struct {
 	ID      shard.ID `json:"id"`
 	Lo      uint64   `json:"key_lo,string"`
 	Hi      uint64   `json:"key_hi,string"`
@@ -198,8 +199,8 @@ const (
 	lost     = "lost"
 )
 
-// clone copies the place for a change of members.
-func (p *place) clone() *place {
+// clone copies the placement for a change of members.
+func (p *jobPlacement) clone() *jobPlacement {
 	c := *p
 	c.Shards = slices.Clone(p.Shards)
 	for i := range c.Shards {
@@ -210,15 +211,15 @@ func (p *place) clone() *place {
 
 // entry is one job as it is stored.
 type entry struct {
-	number   uint64
-	name     string
-	run      uint64
-	spec     []byte
-	position *position
-	place    *place        // nil until placed
-	record   *searchRecord // nil until the supernet is surveyed
-	scores   storedScores
-	parts    []*proto.Part // as read; they belong to the position then
+	number    uint64
+	name      string
+	run       uint64
+	spec      []byte
+	position  *position
+	placement *jobPlacement // nil until placed
+	record    *searchRecord // nil until the supernet is surveyed
+	scores    storedScores
+	parts     []*proto.Part // as read; they belong to the position then
 	// snapshot lists the job's files, and is nil until a worker has taken it. See snapshot.go.
 	snapshot []byte
 	// starved is how long the job had waited for its storage when it last let another one pass, which was at stalled.
@@ -329,12 +330,12 @@ func (k keys) drained(node string) string { return k.cluster + "/drained/" + nod
 // keys is that of submission.
 func (k keys) job(number uint64) string { return fmt.Sprintf("%s%016d/", k.jobs(), number) }
 
-func (k keys) spec(number uint64) string   { return k.job(number) + "spec" }
-func (k keys) plan(number uint64) string   { return k.job(number) + "plan" }
-func (k keys) search(number uint64) string { return k.job(number) + "search" }
-func (k keys) parts(number uint64) string  { return k.job(number) + "parts" }
-func (k keys) files(number uint64) string  { return k.job(number) + "files" }
-func (k keys) place(number uint64) string  { return k.job(number) + "place" }
+func (k keys) spec(number uint64) string      { return k.job(number) + "spec" }
+func (k keys) plan(number uint64) string      { return k.job(number) + "plan" }
+func (k keys) search(number uint64) string    { return k.job(number) + "search" }
+func (k keys) parts(number uint64) string     { return k.job(number) + "parts" }
+func (k keys) files(number uint64) string     { return k.job(number) + "files" }
+func (k keys) placement(number uint64) string { return k.job(number) + "place" }
 
 // decodeEntries reads all jobs, in the order of submission. One with a record that
 // cannot be read is set aside: going on without it would forget a job.
@@ -382,8 +383,8 @@ func (e *entry) decode(kind string, value []byte) (err error) {
 	case "parts":
 		e.parts, err = decodeParts(value)
 	case "place":
-		e.place = new(place)
-		err = json.Unmarshal(value, e.place)
+		e.placement = new(jobPlacement)
+		err = json.Unmarshal(value, e.placement)
 	default:
 		if from, ok := strings.CutPrefix(kind, "scores/"); ok {
 			return e.scores.decode(from, value)

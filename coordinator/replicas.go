@@ -40,7 +40,7 @@ func (m member) wanted() bool { return m.Role == "" || m.Role == learning }
 func (m member) votes() bool  { return m.Role == "" || m.Role == leaving }
 
 // hosted returns the replica of the shard that a node is to host.
-func (s *shardPlace) hosted(node string) (member, bool) {
+func (s *shardPlacement) hosted(node string) (member, bool) {
 	i := slices.IndexFunc(s.Members, func(m member) bool { return m.Node == node && m.Role != lost })
 	if i < 0 {
 		return member{}, false
@@ -49,12 +49,12 @@ func (s *shardPlace) hosted(node string) (member, bool) {
 }
 
 // changing reports whether the group is not what it is to be yet.
-func (s *shardPlace) changing() bool {
+func (s *shardPlacement) changing() bool {
 	return slices.ContainsFunc(s.Members, func(m member) bool { return m.Role != "" })
 }
 
 // reportOf is what a member's server reports of exactly this replica, or nil.
-func (r *run) reportOf(s *shardPlace, m member, nodes map[string]*node) *proto.GroupReport {
+func (r *run) reportOf(s *shardPlacement, m member, nodes map[string]*node) *proto.GroupReport {
 	n := nodes[m.Node]
 	if n == nil {
 		return nil
@@ -77,10 +77,10 @@ type round struct {
 // member is removed before its successor votes, because a majority that counts a dead
 // member is harder to reach. A leaving one stays in service until then.
 func (l *leader) moveReplicas(r *run, now time.Time) *write {
-	if r.place == nil || !r.place.Formed {
+	if r.placement == nil || !r.placement.Formed {
 		return nil
 	}
-	next := r.place.clone()
+	next := r.placement.clone()
 	var news []string
 	for i := range next.Shards {
 		news = slices.Concat(news, l.advance(r, &next.Shards[i], now), l.complete(r, &next.Shards[i], now))
@@ -92,7 +92,7 @@ func (l *leader) moveReplicas(r *run, now time.Time) *write {
 		return nil
 	}
 	next.MapVersion++
-	w := l.setPlace(r, next)
+	w := l.setPlacement(r, next)
 	return w.and(&write{apply: func() {
 		for _, n := range news {
 			l.log.Info("replicas change", "job", r.name, "change", n)
@@ -101,7 +101,7 @@ func (l *leader) moveReplicas(r *run, now time.Time) *write {
 }
 
 // nextMove is the most urgent move of a replica. An avoided server gets one only if that is needed, and no other can take it.
-func (l *leader) nextMove(r *run, p *place, now time.Time) (placement.Move, bool) {
+func (l *leader) nextMove(r *run, p *jobPlacement, now time.Time) (placement.Move, bool) {
 	nodes := l.placementNodes(r, now)
 	shards := l.placementShards(r, p, now)
 	sound := slices.Clone(nodes)
@@ -117,7 +117,7 @@ func (l *leader) nextMove(r *run, p *place, now time.Time) (placement.Move, bool
 }
 
 // advance goes on with a change that is under way.
-func (l *leader) advance(r *run, s *shardPlace, now time.Time) (news []string) {
+func (l *leader) advance(r *run, s *shardPlacement, now time.Time) (news []string) {
 	if !s.changing() {
 		return nil
 	}
@@ -163,7 +163,7 @@ func (l *leader) advance(r *run, s *shardPlace, now time.Time) (news []string) {
 
 // caughtUp judges a learner: within one round it must reach what the leader
 // had applied when the round began.
-func (r *run) caughtUp(s *shardPlace, m member, g *proto.GroupReport, leader uint64, now time.Time) bool {
+func (r *run) caughtUp(s *shardPlacement, m member, g *proto.GroupReport, leader uint64, now time.Time) bool {
 	rounds := r.shards[s.ID].rounds
 	if g == nil || g.GetError() != "" || !g.GetConfigured() || !g.GetHasData() {
 		return false
@@ -206,7 +206,7 @@ func (l *leader) placementNodes(r *run, now time.Time) []placement.Node {
 		nodes[n.name] = placement.Node{Name: n.name, Pool: n.report.GetPool(), Domain: l.domainOf(n), Usable: alive && !drains && !n.unfit(now),
 			Full: n.full(largest), Draining: alive && drains, Gone: !alive && n.dead && now.Sub(n.deadSince) > l.replaceAfter}
 	}
-	for _, s := range r.place.Shards {
+	for _, s := range r.placement.Shards {
 		for _, m := range s.Members {
 			if _, known := nodes[m.Node]; !known && now.Sub(l.elected) > l.replaceAfter {
 				nodes[m.Node] = placement.Node{Name: m.Node, Pool: m.Pool, Gone: true}
@@ -220,7 +220,7 @@ func (l *leader) placementNodes(r *run, now time.Time) []placement.Node {
 	return all
 }
 
-func (l *leader) placementShards(r *run, p *place, now time.Time) []placement.Shard {
+func (l *leader) placementShards(r *run, p *jobPlacement, now time.Time) []placement.Shard {
 	shards := make([]placement.Shard, len(p.Shards))
 	for i := range p.Shards {
 		s := &p.Shards[i]
@@ -240,7 +240,7 @@ func (l *leader) placementShards(r *run, p *place, now time.Time) []placement.Sh
 }
 
 // begin notes a move in the stored place.
-func (l *leader) begin(s *shardPlace, m placement.Move) string {
+func (l *leader) begin(s *shardPlacement, m placement.Move) string {
 	i := slices.IndexFunc(s.Members, func(o member) bool { return o.wanted() && o.Node == m.From })
 	s.Members[i].Role = lost
 	if m.InService() {
@@ -255,10 +255,10 @@ func (l *leader) begin(s *shardPlace, m placement.Move) string {
 // leaders returns, by shard, which node should lead in place of the one that
 // does; see placement.Leaders.
 func (l *leader) leaders(r *run, now time.Time) []string {
-	shards := make([]placement.Led, len(r.place.Shards))
+	shards := make([]placement.Led, len(r.placement.Shards))
 	var seen []string
-	for i := range r.place.Shards {
-		s := &r.place.Shards[i]
+	for i := range r.placement.Shards {
+		s := &r.placement.Shards[i]
 		shards[i].Leader = r.leaderOf(*s, l.nodes, now)
 		seen = append(seen, shards[i].Leader)
 		for _, m := range s.Members {
@@ -273,7 +273,7 @@ func (l *leader) leaders(r *run, now time.Time) []string {
 	if !slices.Equal(seen, r.leadersSeen) {
 		r.leadersSeen, r.leadersSince = seen, now
 	}
-	if !r.place.Formed || r.ended() || now.Sub(r.leadersSince) < leadersStable || slices.Contains(seen, "") {
+	if !r.placement.Formed || r.ended() || now.Sub(r.leadersSince) < leadersStable || slices.Contains(seen, "") {
 		return make([]string, len(shards))
 	}
 	return placement.Leaders(shards)

@@ -193,8 +193,8 @@ func (l *leader) endResharding(r *run, now time.Time, err error) *write {
 // servers counts those that new shards can go to, with those of the job that may only be restarting.
 func (l *leader) servers(r *run, now time.Time) int {
 	names, _ := l.takers(now)
-	if r != nil && r.place != nil {
-		for _, s := range r.place.Shards {
+	if r != nil && r.placement != nil {
+		for _, s := range r.placement.Shards {
 			for _, m := range s.Members {
 				if m.wanted() && !l.draining[m.Node] && !l.gone(m.Node, now) {
 					names = append(names, m.Node)

@@ -123,7 +123,7 @@ func memoryUse(n *node) string {
 func (l *leader) memoryWarning(r *run, now time.Time) string {
 	for _, n := range l.live(rolePS, now) {
 		switch {
-		case !crowded(n.report, 0) || r.place == nil:
+		case !crowded(n.report, 0) || r.placement == nil:
 		case r.job.Spec.Checkpoint.Dir == "" && l.relief(r, now) > 0:
 			return fmt.Sprintf("; %s, and without spec.checkpoint.dir the job cannot change to more shards", memoryUse(n))
 		default:

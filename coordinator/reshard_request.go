@@ -89,7 +89,7 @@ func (l *leader) requestShards(e *entry, to int, now time.Time) (*write, error) 
 	case to == has && !j.ShardsOpen():
 		return l.want(e, &proto.Resharding{State: proto.Resharding_STATE_DONE, From: uint32(has), To: uint32(to)}, now), nil
 	case j.Spec.Checkpoint.Dir == "":
-		return refuse("the new shards start from a checkpoint, and %v", errNoPlace)
+		return refuse("the new shards start from a checkpoint, and %v", errNoCheckpointDir)
 	}
 	if _, err := e.withShards(to); err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "job %s cannot have %d shards: %v", e.name, to, err)

@@ -41,7 +41,7 @@ type run struct {
 	lanes  *task.Lanes
 	shards []shardState
 	// before is where the shards of the job or the generation before it were, if this leader knows.
-	before *place
+	before *jobPlacement
 	// evaluation is under way in the phases EVALUATING, SURVEYING and SEARCHING; nil in
 	// every other.
 	evaluation *evaluation
@@ -298,7 +298,7 @@ func (r *run) fail(input bool, format string, a ...any) {
 
 // noteGroups takes in what a server reports of this run's shards.
 func (r *run) noteGroups(n *node, nodes map[string]*node, now time.Time) {
-	if r.place == nil {
+	if r.placement == nil {
 		return
 	}
 	for _, g := range n.report.GetGroups() {
@@ -308,12 +308,12 @@ func (r *run) noteGroups(n *node, nodes map[string]*node, now time.Time) {
 		if g.GetError() != "" {
 			from := r.position.origin
 			own := from != nil && (!from.Heir || r.position.inFinalStage()) && from.DataDigest == "" // a checkpoint of this very job
-			if !r.place.Formed && g.GetUnusable() && !(own && g.GetOutage()) && r.unusable(&r.place.Shards[g.GetShard()], nodes) {
+			if !r.placement.Formed && g.GetUnusable() && !(own && g.GetOutage()) && r.unusable(&r.placement.Shards[g.GetShard()], nodes) {
 				r.fail(!own, "%s: %s", n.name, g.GetError())
 			}
 			continue
 		}
-		at := &r.place.Shards[g.GetShard()]
+		at := &r.placement.Shards[g.GetShard()]
 		if m, ok := at.hosted(n.name); !ok || m.Replica != g.GetReplica() {
 			continue
 		}
@@ -334,7 +334,7 @@ func (r *run) noteGroups(n *node, nodes map[string]*node, now time.Time) {
 }
 
 // unusable reports whether so many replicas of a shard refuse its origin that it is not the fault of a server.
-func (r *run) unusable(s *shardPlace, nodes map[string]*node) bool {
+func (r *run) unusable(s *shardPlacement, nodes map[string]*node) bool {
 	refusing := 0
 	for _, m := range s.Members {
 		if r.reportOf(s, m, nodes).GetUnusable() {
@@ -345,7 +345,7 @@ func (r *run) unusable(s *shardPlace, nodes map[string]*node) bool {
 }
 
 // members of a shard with the addresses they have now.
-func (r *run) members(s shardPlace, nodes map[string]*node) []*proto.Member {
+func (r *run) members(s shardPlacement, nodes map[string]*node) []*proto.Member {
 	members := make([]*proto.Member, len(s.Members))
 	for i, m := range s.Members {
 		members[i] = &proto.Member{Node: m.Node, Address: m.Address, Replica: m.Replica, Role: roles[m.Role]}
@@ -359,7 +359,7 @@ func (r *run) members(s shardPlace, nodes map[string]*node) []*proto.Member {
 // leaderOf names the node that leads a shard, or "". Only living nodes are
 // asked; one that says it leads itself goes before hearsay. Of two such claims the newer counts,
 // because a leader that has fallen silent is replaced before it counts as dead.
-func (r *run) leaderOf(s shardPlace, nodes map[string]*node, now time.Time) string {
+func (r *run) leaderOf(s shardPlacement, nodes map[string]*node, now time.Time) string {
 	heard := ""
 	var claims *node
 	for _, m := range s.Members {

@@ -106,7 +106,7 @@ func (r *run) schema(s shard.ID) *proto.Schema {
 			w.Seed = random.Stream(w.Seed, random.Search, 1<<32, 0, 0)
 		}
 	}
-	for _, i := range denseOf(s, r.place.Dense, len(r.layout.dense)) {
+	for _, i := range denseOf(s, r.placement.Dense, len(r.layout.dense)) {
 		w.Dense = append(w.Dense, r.layout.dense[i])
 	}
 	r.layout.schemas[s] = &proto.Schema{Run: w.Run, Phase: w.Phase, Encoded: encode(w)}

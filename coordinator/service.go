@@ -84,10 +84,10 @@ type Service struct {
 	// replaceAfter and oneVersion: see Config.
 	replaceAfter  time.Duration
 	oneVersion    bool
-	checkpointDir string // see Config
-	localDir      string // likewise
-	allowed       Places // likewise
-	keepJobs      int    // likewise
+	checkpointDir string           // see Config
+	localDir      string           // likewise
+	allowed       AllowedLocations // likewise
+	keepJobs      int              // likewise
 	// metricsAddress: see Config.
 	metricsAddress string
 	storage        follower.Storage // see Config

@@ -68,15 +68,15 @@ func (l *leader) chooseRun() {
 		if e.started() && l.run == nil {
 			l.run = l.load(e)
 		}
-		if (e.place != nil || e.position.placed) && (last == nil || e.position.turn >= last.position.turn) && (e.ended() || e.aside == nil) {
+		if (e.placement != nil || e.position.placed) && (last == nil || e.position.turn >= last.position.turn) && (e.ended() || e.aside == nil) {
 			last = e
 		}
 	}
 	switch {
-	case last == nil || !last.ended() || last.place == nil:
+	case last == nil || !last.ended() || last.placement == nil:
 	case l.run == nil:
 		l.run = l.load(last)
-	case l.run.place == nil && last.unsaved():
+	case l.run.placement == nil && last.unsaved():
 		l.held = l.load(last)
 	}
 }

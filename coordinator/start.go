@@ -30,7 +30,7 @@ func (l *leader) start(r *run, now time.Time) *write {
 		return w
 	}
 	// A model that only the servers have gives way once the data have proved sound.
-	if r.place == nil && !r.open() && !r.position.resumes && (l.held == nil || r.position.digest != "") {
+	if r.placement == nil && !r.open() && !r.position.resumes && (l.held == nil || r.position.digest != "") {
 		return l.placeShards(r, now)
 	}
 	if r.position.digest == "" {
@@ -38,21 +38,21 @@ func (l *leader) start(r *run, now time.Time) *write {
 			return w
 		}
 	}
-	if r.place == nil {
+	if r.placement == nil {
 		return nil // the rows are not counted yet, or a checkpoint is looked for
 	}
-	if !r.place.Formed {
+	if !r.placement.Formed {
 		if node := cmp.Or(r.lostMember(l.nodes), l.goneMember(r, now)); node != "" {
 			return l.formAnew(r, now, node)
 		}
 		if !r.allFormed(l.nodes, now) || !r.checkOrigin(l.nodes) {
 			return nil
 		}
-		formed := *r.place
+		formed := *r.placement
 		formed.Formed = true
-		return l.setPlace(r, &formed)
+		return l.setPlacement(r, &formed)
 	}
-	if r.position.digest == "" || r.checkpoints.place != placeTried {
+	if r.position.digest == "" || r.checkpoints.dirCheck != dirChecked {
 		return nil
 	}
 	if then := r.position.then; then != nil && then.Phase == proto.Phase_PHASE_DONE {
@@ -102,24 +102,24 @@ func (l *leader) placeShards(r *run, now time.Time) *write {
 		l.log.Warn("the job begins without some of its servers", "job", r.name, "servers", len(names), "of", cluster.PS, "replicas", cluster.Replicas)
 	}
 	placed = l.stayPut(r, placed, names)
-	p := &place{MapVersion: 1, Dense: shard.PlaceDense(r.layout.sizes, cluster.Shards), Relayed: l.relayed(r, len(names), now)}
+	p := &jobPlacement{MapVersion: 1, Dense: shard.PlaceDense(r.layout.sizes, cluster.Shards), Relayed: l.relayed(r, len(names), now)}
 	for i, s := range r.job.ShardMap().Shards {
-		sp := shardPlace{ID: s.ID, Lo: uint64(s.Range.Lo), Hi: uint64(s.Range.Hi)}
+		sp := shardPlacement{ID: s.ID, Lo: uint64(s.Range.Lo), Hi: uint64(s.Range.Hi)}
 		for _, name := range placed[i] {
 			sp.Members = append(sp.Members, member{Node: name, Address: l.nodes[name].address, Pool: l.nodes[name].report.GetPool()})
 		}
 		p.Shards = append(p.Shards, sp)
 	}
-	return l.setPlace(r, p)
+	return l.setPlacement(r, p)
 }
 
-func (l *leader) setPlace(r *run, p *place) *write {
+func (l *leader) setPlacement(r *run, p *jobPlacement) *write {
 	b, err := json.Marshal(p)
 	if err != nil {
-		panic(fmt.Sprintf("coordinator: BUG: encode place: %v", err))
+		panic(fmt.Sprintf("coordinator: BUG: encode placement: %v", err))
 	}
-	return &write{of: r.entry, ops: []store.Op{store.Put(l.keys.place(r.number), b)}, apply: func() {
-		r.entry.place = p
+	return &write{of: r.entry, ops: []store.Op{store.Put(l.keys.placement(r.number), b)}, apply: func() {
+		r.entry.placement = p
 		l.held = nil
 		l.log.Info("shards are placed", "job", r.name, "shards", len(p.Shards), "formed", p.Formed)
 	}}
@@ -243,7 +243,7 @@ func bounded(all []*proto.Notice) []*proto.Notice {
 
 // allFormed reports whether every group has its log on every member and a leader.
 func (r *run) allFormed(nodes map[string]*node, now time.Time) bool {
-	for i, s := range r.place.Shards {
+	for i, s := range r.placement.Shards {
 		if !r.shards[i].configured || r.leaderOf(s, nodes, now) == "" {
 			return false
 		}

@@ -66,7 +66,7 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 // of everybody who has worked for the job.
 func (l *leader) informed(e *entry, now time.Time) bool {
 	r := l.active()
-	return r == nil || r.entry != e || r.place == nil || !r.place.Formed ||
+	return r == nil || r.entry != e || r.placement == nil || !r.placement.Formed ||
 		r.located() && len(r.unheard) == 0 || now.Sub(l.elected) > nodeTTL
 }
 
@@ -143,7 +143,7 @@ func (l *leader) does(r *run, now time.Time) string {
 		if r.step() >= r.position.lastStep {
 			return r.whereabouts() + ": compares the replicas"
 		}
-		return r.whereabouts() + r.place.changes()
+		return r.whereabouts() + r.placement.changes()
 	}
 	if wait := l.trainWait(r, now); wait != "" {
 		return wait
@@ -213,7 +213,7 @@ func (r *run) earliestEnd() uint64 {
 
 func (l *leader) startDetail(r *run, now time.Time) string {
 	var waits []string
-	if servers, drained := l.takers(now); r.place == nil && len(servers) < l.serversAwaited(r, now) {
+	if servers, drained := l.takers(now); r.placement == nil && len(servers) < l.serversAwaited(r, now) {
 		wait := fmt.Sprintf("waits for parameter servers: %d of %d have joined", len(servers), l.serversAwaited(r, now))
 		if len(drained) > 0 {
 			slices.Sort(drained)
@@ -237,29 +237,29 @@ func (l *leader) startDetail(r *run, now time.Time) string {
 			waits = append(waits, fmt.Sprintf("reads the data: %d of %d workers are done", len(workers)-inspecting, len(workers)))
 		}
 	}
-	if r.place != nil && !r.place.Formed {
+	if r.placement != nil && !r.placement.Formed {
 		formed := 0
-		for i, s := range r.place.Shards {
+		for i, s := range r.placement.Shards {
 			if len(r.shards[i].ready) == len(s.Members) && r.shards[i].configured {
 				formed++
 			}
 		}
-		waits = append(waits, fmt.Sprintf("starts the shards: %d of %d are ready", formed, len(r.place.Shards)))
+		waits = append(waits, fmt.Sprintf("starts the shards: %d of %d are ready", formed, len(r.placement.Shards)))
 	}
 	if r.checkpoints.resuming && r.position.resumes {
 		waits = append(waits, strings.TrimSuffix("looks for a checkpoint to continue from: "+r.checkpoints.unlisted, ": "))
 	}
-	if r.checkpoints.awaitsPlace() {
+	if r.checkpoints.awaitsDir() {
 		waits = append(waits, "waits until its checkpoints can be written: "+r.checkpoints.failure)
 	}
-	if len(waits) == 0 && r.checkpoints.place == placeTrying {
+	if len(waits) == 0 && r.checkpoints.dirCheck == dirChecking {
 		waits = append(waits, "checks whether checkpoints can be written")
 	}
 	return strings.Join(waits, "; ")
 }
 
 // changes describes the replicas that are being replaced.
-func (p *place) changes() string {
+func (p *jobPlacement) changes() string {
 	n := 0
 	for _, s := range p.Shards {
 		if s.changing() {
@@ -274,7 +274,7 @@ func (p *place) changes() string {
 
 // trainWait says what keeps a run from going on, or "".
 func (l *leader) trainWait(r *run, now time.Time) string {
-	for _, s := range r.place.Shards {
+	for _, s := range r.placement.Shards {
 		serving, voters, missing := 0, 0, []string(nil)
 		for _, m := range s.Members {
 			n := l.nodes[m.Node]
@@ -310,11 +310,11 @@ func (l *leader) trainWait(r *run, now time.Time) string {
 // holds counts the replicas on a server and the shards it leads.
 func (l *leader) holds(node string, now time.Time) (replicas, leaders uint32) {
 	r := l.hosted()
-	if r == nil || r.place == nil {
+	if r == nil || r.placement == nil {
 		return 0, 0
 	}
-	for i := range r.place.Shards {
-		s := &r.place.Shards[i]
+	for i := range r.placement.Shards {
+		s := &r.placement.Shards[i]
 		if _, ok := s.hosted(node); !ok {
 			continue
 		}

@@ -38,7 +38,7 @@ func TestRecordsAreReadBack(t *testing.T) {
 		{Key: k.plan(12), Value: b},
 		{Key: k.scores(12, 0), Value: scores},
 		{Key: k.spec(12), Value: []byte(`{"run":18446744073709551615,"spec":{"kind":"x"}}`)},
-		{Key: k.place(12), Value: []byte(`{"map_version":1,"formed":true,"dense":[1],"shards":[{"id":1,"key_lo":"0","key_hi":"18446744073709551615","members":[{"node":"n","address":"a"}]}]}`)},
+		{Key: k.placement(12), Value: []byte(`{"map_version":1,"formed":true,"dense":[1],"shards":[{"id":1,"key_lo":"0","key_hi":"18446744073709551615","members":[{"node":"n","address":"a"}]}]}`)},
 	}
 	entries, err := k.decodeEntries(stored)
 	if err != nil {
@@ -48,8 +48,8 @@ func TestRecordsAreReadBack(t *testing.T) {
 		t.Fatalf("entries %v, want those of jobs 3 and 12", entries)
 	}
 	e := entries[1]
-	if e.id() != "j-ffffffffffffffff" || string(e.spec) != `{"kind":"x"}` || e.place.Shards[0].Hi != 1<<64-1 || !e.place.Formed {
-		t.Errorf("entry %+v, place %+v", e, e.place)
+	if e.id() != "j-ffffffffffffffff" || string(e.spec) != `{"kind":"x"}` || e.placement.Shards[0].Hi != 1<<64-1 || !e.placement.Formed {
+		t.Errorf("entry %+v, place %+v", e, e.placement)
 	}
 	if d := cmp.Diff(p, e.position, cmp.AllowUnexported(position{}), protocmp.Transform()); d != "" {
 		t.Error(d)
@@ -62,7 +62,7 @@ func TestDamagedRecordsAreNamed(t *testing.T) {
 		{k.plan(1), "{", "fathom/jobs/0000000000000001/plan"},
 		{k.plan(1), `{"status":{"phase":"NONSENSE"}}`, "fathom/jobs/0000000000000001/plan"},
 		{k.spec(1), "", "fathom/jobs/0000000000000001/spec"},
-		{k.place(1), "[]", "fathom/jobs/0000000000000001/place"},
+		{k.placement(1), "[]", "fathom/jobs/0000000000000001/place"},
 		{k.jobs() + "x/plan", "{}", "its key is not a job's"},
 		{k.jobs() + "7/else", "{}", `unknown kind "else"`},
 		{k.scores(7, 128), "", "it begins with score 0000000128, want 0"},

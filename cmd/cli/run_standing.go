@@ -19,7 +19,7 @@ const standingPatience = time.Minute
 
 // keepFollowing prints the events of a local follower, and stores its standing whenever that changes.
 func keepFollowing(ctx context.Context, a *app.App, c control.API, dir string, o app.Output) error {
-	var kept caughtup.Standing
+	var kept caughtup.Status
 	return cluster.TellEventsUntil(ctx, a, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
 		if f.GetCaughtUp() != nil && (kept.Of != f.GetNewest() || kept.Stuck != f.GetCaughtUp().GetStuckCount()) {
 			kept = keepStanding(ctx, a, f)
@@ -29,8 +29,8 @@ func keepFollowing(ctx context.Context, a *app.App, c control.API, dir string, o
 }
 
 // keepStanding stores where a follower stands that has caught up. No model depends on that, so a failure is only a warning.
-func keepStanding(ctx context.Context, a *app.App, f *proto.Follower) caughtup.Standing {
-	s := caughtup.Standing{Of: f.GetNewest(), Stuck: f.GetCaughtUp().GetStuckCount()}
+func keepStanding(ctx context.Context, a *app.App, f *proto.Follower) caughtup.Status {
+	s := caughtup.Status{Of: f.GetNewest(), Stuck: f.GetCaughtUp().GetStuckCount()}
 	days, err := report.DaysOf(f)
 	s.NewestDay = newestDay(days, time.Now())
 	if err == nil {

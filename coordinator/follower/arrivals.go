@@ -122,7 +122,7 @@ func (f *follower) countBacklog() {
 func (b *backlog) countHeldBack(decisions []chain.Decision, now time.Time) {
 	held := map[string]time.Time{}
 	for _, d := range decisions {
-		ignored := d.Action == chain.Nothing && d.Standing.In(chain.HeldBack, chain.Failed)
+		ignored := d.Action == chain.Nothing && d.State.In(chain.HeldBack, chain.Failed)
 		for _, file := range d.Files {
 			since := b.heldSince[file.Name]
 			if d.Action == chain.Hold || ignored && now.Before(since.Add(alarmTime)) {

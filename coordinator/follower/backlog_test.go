@@ -12,11 +12,11 @@ func TestAHeldBackFileIsCountedForAnHourAtLeast(t *testing.T) {
 	var b backlog
 	begin := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 	for _, look := range []struct {
-		minute   int
-		file     string
-		standing chain.Standing
-		action   chain.Action
-		want     int
+		minute int
+		file   string
+		state  chain.FileState
+		action chain.Action
+		want   int
 	}{
 		{0, "old", chain.HeldBack, chain.Nothing, 0}, // its alarm has ended before
 		{0, "a", chain.HeldBack, chain.Hold, 1},
@@ -30,7 +30,7 @@ func TestAHeldBackFileIsCountedForAnHourAtLeast(t *testing.T) {
 		{200, "c", chain.HeldBack, chain.Hold, 1},
 		{201, "c", chain.HeldBack, chain.Nothing, 0},
 	} {
-		decision := chain.Decision{Files: []chain.File{{Name: look.file}}, Standing: look.standing, Action: look.action}
+		decision := chain.Decision{Files: []chain.File{{Name: look.file}}, State: look.state, Action: look.action}
 		b.countHeldBack([]chain.Decision{decision}, begin.Add(time.Duration(look.minute)*time.Minute))
 		if b.heldBack != look.want {
 			t.Errorf("%+v: %d files are counted", look, b.heldBack)

@@ -212,7 +212,7 @@ func (f *follower) tell() *proto.Follower {
 
 func tellFiles(of *chain.Link, files []chain.File) (told []*proto.FollowedFile) {
 	for _, file := range files[:min(len(files), filesTold)] {
-		one := &proto.FollowedFile{Name: file.Name, Bytes: uint64(file.Size), Late: file.Late, Standing: string(of.Standing(file))}
+		one := &proto.FollowedFile{Name: file.Name, Bytes: uint64(file.Size), Late: file.Late, Standing: string(of.StateOf(file))}
 		if !file.Released {
 			one.HeldBack = file.HeldBack
 		}

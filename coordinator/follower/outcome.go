@@ -55,7 +55,7 @@ func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 	case f.judgement.rejection != nil:
 		changed = f.chain.Rejected(*f.judgement.rejection, f.arrivals.all, f.judgement.found...)
 		for _, file := range changed[0].Files[:min(len(changed[0].Files), filesTold)] {
-			if changed[0].Standing(file) == chain.HeldBack {
+			if changed[0].StateOf(file) == chain.HeldBack {
 				m.Log.Error("the publishing gate holds a file back", "file", file.Name, "job", link.Job, "reason", file.HeldBack)
 			}
 		}

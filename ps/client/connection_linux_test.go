@@ -20,7 +20,7 @@ func TestAConnectionThatMovesBytesIsNotSilent(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := Dial("j", run).transport.(*remote)
-		l := &link{Address: listener.Addr().String()}
+		l := &peer{Address: listener.Addr().String()}
 		if l.conn, err = r.connect(l.Address); err != nil {
 			t.Fatal(err)
 		}

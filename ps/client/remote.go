@@ -25,7 +25,7 @@ const (
 // gives it; connections are made when they are first needed. The options are
 // added to those of every connection.
 func Dial(job string, run uint64, options ...grpc.DialOption) *Client {
-	r := &remote{job: job, options: options, links: map[string]*link{}, leaders: map[int]int{}, reading: map[int]*readers{}, asking: map[*leaderCall]bool{}}
+	r := &remote{job: job, options: options, peers: map[string]*peer{}, leaders: map[int]int{}, reading: map[int]*readers{}, asking: map[*leaderCall]bool{}}
 	c := newClient(run, r)
 	r.client = c
 	return c
@@ -59,7 +59,7 @@ type remote struct {
 
 	// mu guards the fields below.
 	mu    sync.Mutex
-	links map[string]*link // by address
+	peers map[string]*peer // by address
 	// leaders is the member to try first, by shard: its place among the members.
 	leaders map[int]int
 	reading map[int]*readers // by shard

@@ -50,7 +50,7 @@ type followed struct {
 	// pointed is the model that the store has last named as current.
 	pointed atomic.Pointer[ref]
 	// follower is where the store's follower stood when it last caught up, or nil.
-	follower atomic.Pointer[caughtup.Standing]
+	follower atomic.Pointer[caughtup.Status]
 	// divertedAt is when the log last said that spares answer, or nil.
 	divertedAt atomic.Pointer[time.Time]
 

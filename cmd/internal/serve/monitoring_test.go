@@ -19,7 +19,7 @@ func TestMonitoringAsksForMetricsThatExist(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	model := described(t, checkpoint.Field{Name: "user", Unknown: new(0.5)})
 	s, _ := serving(t, Config{Models: []Source{{Location: model}}, Registry: registry})
-	s.models["clicks"].follower.Store(&caughtup.Standing{NewestDay: time.Now()})
+	s.models["clicks"].follower.Store(&caughtup.Status{NewestDay: time.Now()})
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ func TestAServerSpeaksForTheNightlyFollower(t *testing.T) {
 	t.Parallel()
 	place := t.TempDir()
 	publish(t, place, "000001", 1, 0.5)
-	if err := (caughtup.Standing{NewestDay: time.Now().Add(-72 * time.Hour), Stuck: 2}).Write(t.Context(), place); err != nil {
+	if err := (caughtup.Status{NewestDay: time.Now().Add(-72 * time.Hour), Stuck: 2}).Write(t.Context(), place); err != nil {
 		t.Fatal(err)
 	}
 	registry := prometheus.NewRegistry()

@@ -15,10 +15,10 @@ import (
 )
 
 // fileName is the file in the store; docs/formats/models.md describes it.
-const fileName = "standing.json"
+const fileName = "state.json"
 
-// Standing is the content of that file.
-type Standing struct {
+// Status is the content of that file.
+type Status struct {
 	// Of is the newest model then.
 	Of string `json:"model"`
 	// NewestDay is the time of the newest records in a published model, or zero if they have no times.
@@ -28,7 +28,7 @@ type Standing struct {
 }
 
 // Read returns nil if the store has no such file.
-func Read(ctx context.Context, models string) (*Standing, error) {
+func Read(ctx context.Context, models string) (*Status, error) {
 	text, err := checkpoint.ReadFile(ctx, models, fileName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -36,7 +36,7 @@ func Read(ctx context.Context, models string) (*Standing, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := new(Standing)
+	s := new(Status)
 	if err := json.Unmarshal(text, s); err != nil {
 		return nil, fmt.Errorf("%s: %w", checkpoint.Join(models, fileName), err)
 	}
@@ -44,7 +44,7 @@ func Read(ctx context.Context, models string) (*Standing, error) {
 }
 
 // Write replaces the file, unless it says the same.
-func (s Standing) Write(ctx context.Context, models string) error {
+func (s Status) Write(ctx context.Context, models string) error {
 	text, err := json.Marshal(s)
 	if err != nil {
 		return err

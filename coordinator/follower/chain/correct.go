@@ -43,7 +43,7 @@ func (c Chain) LeaveOut(retrains bool, files ...File) ([]Link, error) {
 	var changed Chain
 	var trained []*Link // that have some of them
 	folded := false
-	for i, k := range c.places(files) {
+	for i, k := range c.locate(files) {
 		f := files[i]
 		if Same(k.file, f) {
 			f.Late, f.Records, f.Digest = k.file.Late, k.file.Records, k.file.Digest

@@ -39,18 +39,18 @@ const (
 	Hold Action = "hold"
 )
 
-// Decision is about the files of a period that have one standing.
+// Decision is about the files of a period that have one state.
 type Decision struct {
-	Files    []File
-	Standing Standing
-	Action   Action
-	Reason   string
+	Files  []File
+	State  FileState
+	Action Action
+	Reason string
 
-	// places are those of the files in the chain, and order their positions among the settled ones.
-	places []place
+	// linked has each file as the chain knows it, and order its index in Table.Settled.
+	linked []linkedFile
 	order  []int
-	// resting is the withdrawn or unusual period that a Review compares them with, or nil for the learned ones.
-	resting *gonePeriod
+	// goneAside is the period of known.goneAside that a Review compares the files with. With nil, it compares them with the learned ones.
+	goneAside *gonePeriod
 }
 
 // Plan is the result of Decide.
@@ -69,9 +69,9 @@ type Plan struct {
 // Decide is the one place that says what becomes of the files of a table.
 func (c Chain) Decide(t Table) *Plan {
 	p := &Plan{chain: c, Table: t, known: c.known(t), lastLearned: -1}
-	places := c.places(t.Settled)
+	linked := c.locate(t.Settled)
 	var open []int
-	for i, k := range places {
+	for i, k := range linked {
 		if k.trained() {
 			p.lastLearned = i
 		}
@@ -84,7 +84,7 @@ func (c Chain) Decide(t Table) *Plan {
 		periods = job.Periods(open, func(i int) (string, job.Span) { return t.Settled[i].Name, t.Settled[i].Span })
 	}
 	for _, period := range periods {
-		p.decidePeriod(period, places)
+		p.decidePeriod(period, linked)
 	}
 	p.finishShortDays()
 	p.retakeWhatLasts()
@@ -93,7 +93,7 @@ func (c Chain) Decide(t Table) *Plan {
 }
 
 // decidePeriod adds the decisions about the settled files at some positions.
-func (p *Plan) decidePeriod(period []int, places []place) {
+func (p *Plan) decidePeriod(period []int, linked []linkedFile) {
 	var files []File
 	for _, i := range period {
 		files = append(files, p.Settled[i])
@@ -102,23 +102,23 @@ func (p *Plan) decidePeriod(period []int, places []place) {
 	var all []Decision
 	for n, i := range period {
 		f := files[n]
-		d := p.decideFile(&f, places[i], stale)
+		d := p.decideFile(&f, linked[i], stale)
 		at := slices.IndexFunc(all, func(other Decision) bool {
-			return other.Standing == d.Standing && other.Action == d.Action && other.resting == d.resting
+			return other.State == d.State && other.Action == d.Action && other.goneAside == d.goneAside
 		})
 		if at < 0 {
 			at = len(all)
 			all = append(all, d)
 		}
 		all[at].Files = append(all[at].Files, f)
-		all[at].places = append(all[at].places, places[i])
+		all[at].linked = append(all[at].linked, linked[i])
 		all[at].order = append(all[at].order, i)
 	}
 	// Numbered files outside a partition may be those of many days.
 	whole := spanOf(files).Dated() || job.InPartition(files[0].Name)
-	grown := whole && slices.ContainsFunc(all, func(d Decision) bool { return d.Standing == New && d.Action == Update })
+	grown := whole && slices.ContainsFunc(all, func(d Decision) bool { return d.State == New && d.Action == Update })
 	for i, d := range all {
-		if grown && (d.Standing.In(Unusual, Unfinished) || d.Standing == HeldBack && d.places[0].file.Short) {
+		if grown && (d.State.In(Unusual, Unfinished) || d.State == HeldBack && d.linked[0].file.Short) {
 			all[i].Action, all[i].Reason = Update, "more of its period has come"
 		}
 	}
@@ -126,26 +126,26 @@ func (p *Plan) decidePeriod(period []int, places []place) {
 }
 
 // decideFile returns the decision about a file that the newest model lacks, and sets the members that its next link needs.
-func (p *Plan) decideFile(f *File, k place, stale bool) Decision {
-	standing := k.standing()
+func (p *Plan) decideFile(f *File, k linkedFile, stale bool) Decision {
+	state := k.state()
 	decide := func(action Action, reason string) Decision {
-		return Decision{Standing: standing, Action: action, Reason: reason}
+		return Decision{State: state, Action: action, Reason: reason}
 	}
 	why := func() string { return cmp.Or(k.file.HeldBack, k.link.Why) }
 	continues := p.chain.Head() != nil
-	untouched := standing != New && Same(k.file, *f)
+	untouched := state != New && Same(k.file, *f)
 	reviewable := p.Periods && continues && !isServed(*f) && !beyond(*f, p.known.newest)
 	f.Replaces = p.known.replaces(*f)
-	f.Released = untouched && standing == Released
-	edited := untouched && standing.In(HeldBack, Failed, Early) && k.link.Number <= p.Edited
+	f.Released = untouched && state == Released
+	edited := untouched && state.In(HeldBack, Failed, Early) && k.link.Number <= p.Edited
 
 	switch {
-	case standing == InJob:
+	case state == InJob:
 		return decide(Nothing, "its job is under way")
 	// A copy or an upload gives a file a new version, and a removal changes one that a server has written.
-	case standing == LeftOut, standing == Skipped && (f.Size == k.file.Size || isServed(*f)):
+	case state == LeftOut, state == Skipped && (f.Size == k.file.Size || isServed(*f)):
 		return decide(Nothing, why())
-	case standing == RolledBack && isServed(*f), standing == New && f.Merged > 0:
+	case state == RolledBack && isServed(*f), state == New && f.Merged > 0:
 		f.Quiet = continues
 		if continues {
 			return decide(Wait, "its events were acknowledged, so the next model stores them")
@@ -158,18 +158,18 @@ func (p *Plan) decideFile(f *File, k place, stale bool) Decision {
 			return decide(Review, "it is tried again")
 		}
 		return decide(Update, "it is tried again")
-	case standing == Early:
+	case state == Early:
 		f.Quiet = true
 		if continues {
 			return decide(Wait, why())
 		}
 		return decide(Hold, why())
 	// A compaction is held back as a duplicate for as long as its parts are still there.
-	case standing == HeldBack && reviewable && f.Replaces > 0 && f.Replaces != k.file.Replaces:
+	case state == HeldBack && reviewable && f.Replaces > 0 && f.Replaces != k.file.Replaces:
 		return decide(Review, "the files that it repeats are gone")
-	case standing == Failed && p.due(k.link):
+	case state == Failed && p.due(k.link):
 		return decide(Retry, "its job has failed through no fault of its own")
-	case standing.In(HeldBack, Failed) && p.alarms(*f, k):
+	case state.In(HeldBack, Failed) && p.alarms(*f, k):
 		return decide(Hold, why())
 	}
 	return decide(Nothing, why())
@@ -178,22 +178,22 @@ func (p *Plan) decideFile(f *File, k place, stale bool) Decision {
 // alarms reports whether a file that is held back or has failed still asks for a person. Nothing tells a true storm from damage, and
 // an alarm without end would hide the next one. So it ends once some later models are there. A file that replaces learned records
 // may be an erasure, which those models lack.
-func (p *Plan) alarms(f File, k place) bool {
+func (p *Plan) alarms(f File, k linkedFile) bool {
 	recent := p.chain.settled(job.LastingPeriods) < k.link.Number
 	untold := p.Untold > 0 && k.link.Number >= p.Untold
 	return recent || untold || f.Replaces > 0 || k.file.Replaces > 0
 }
 
 // decideChanged is decideFile for a file that no link has in this version.
-func (p *Plan) decideChanged(f File, k place, reviewable, stale bool) Decision {
-	d := Decision{Standing: New, Action: Update, Reason: "it is new", resting: p.known.restingOf(f, k)}
+func (p *Plan) decideChanged(f File, k linkedFile, reviewable, stale bool) Decision {
+	d := Decision{State: New, Action: Update, Reason: "it is new", goneAside: p.known.goneAsideOf(f, k)}
 	switch {
-	case d.resting != nil && p.chain.Head() != nil:
+	case d.goneAside != nil && p.chain.Head() != nil:
 		d.Action, d.Reason = Review, "it may have the same records as files that are set aside"
 	case reviewable && (k.trained() || f.Replaces > 0 || stale):
 		d.Action, d.Reason = Review, "it has records of earlier days"
 	case k.trained() && !beyond(f, p.known.newest):
-		d.Standing, d.Action, d.Reason = Learned, Nothing, "an earlier version of it is learned"
+		d.State, d.Action, d.Reason = Learned, Nothing, "an earlier version of it is learned"
 	}
 	return d
 }
@@ -201,25 +201,25 @@ func (p *Plan) decideChanged(f File, k place, reviewable, stale bool) Decision {
 // finishShortDays takes an unfinished period for an unusual one once a later day has come. Every day of a shop or an office is short.
 func (p *Plan) finishShortDays() {
 	for i, d := range p.Decisions {
-		if d.Standing != Unfinished {
+		if d.State != Unfinished {
 			continue
 		}
 		span := spanOf(d.Files)
 		later := func(f File) bool { return f.Oldest > span.Oldest && !f.SameDay(span) }
 		if slices.ContainsFunc(p.Settled, later) {
-			p.Decisions[i].Standing = Unusual
+			p.Decisions[i].State = Unusual
 		}
 	}
 }
 
-// after returns the decisions with some standings about the periods after a time. Without times, those are the ones after the newest model.
-func (p *Plan) after(newest int64, standings ...Standing) (all []*Decision) {
+// after returns the decisions with some states about the periods after a time. Without times, those are the ones after the newest model.
+func (p *Plan) after(newest int64, states ...FileState) (all []*Decision) {
 	head := p.chain.Head()
 	for i, d := range p.Decisions {
-		if head == nil || !d.Standing.In(standings...) {
+		if head == nil || !d.State.In(states...) {
 			continue
 		}
-		if newest > 0 && spanOf(d.Files).Newest > newest || newest == 0 && d.places[0].link.Number > head.Number {
+		if newest > 0 && spanOf(d.Files).Newest > newest || newest == 0 && d.linked[0].link.Number > head.Number {
 			all = append(all, &p.Decisions[i])
 		}
 	}
@@ -244,7 +244,7 @@ func (p *Plan) retakeWhatLasts() {
 	for _, d := range p.after(p.known.newest, Unusual) {
 		span := spanOf(d.Files)
 		weekAgo := job.Span{Oldest: span.Oldest - 7*daySeconds, Newest: span.Newest - 7*daySeconds}
-		alike := func(other Decision) bool { return other.Standing == Unusual && spanOf(other.Files).SameDay(weekAgo) }
+		alike := func(other Decision) bool { return other.State == Unusual && spanOf(other.Files).SameDay(weekAgo) }
 		if d.Action == Nothing && slices.ContainsFunc(p.Decisions, alike) {
 			d.Action, d.Reason = Update, "it is unusual, as was the same day of the week before, and so counts as ordinary"
 			for i := range d.Files {
@@ -263,13 +263,13 @@ func (p *Plan) holdWhatIsOverdue() {
 	}
 	newest := lacking[len(lacking)-1]
 	finished := newest
-	if newest.Standing == Unfinished && len(lacking) > 1 {
+	if newest.State == Unfinished && len(lacking) > 1 {
 		finished = lacking[len(lacking)-2]
 	}
 	patience := job.LastingPeriods + int(p.Delay.Seconds()/daySeconds)
 	switch {
 	case newest.Action == Update, finished.Action == Update:
-	case finished.Standing == Unusual:
+	case finished.State == Unusual:
 		finished.Action = Hold
 		finished.Reason += "; if that is true, nothing has to be done"
 	case p.Periods && len(lacking) > patience:

@@ -20,9 +20,9 @@ type Difference struct {
 	Backfill bool
 	// added are those of the files that the model lacks, and learned the files that it has of these periods.
 	added   map[string]File
-	learned []place
-	// resting is the period that they are compared with instead, or nil.
-	resting *gonePeriod
+	learned []linkedFile
+	// goneAside is the period of known.goneAside that the files are compared with instead, or nil.
+	goneAside *gonePeriod
 }
 
 // Differences returns those that the gate is to review. They wait while a job is under way.
@@ -37,12 +37,12 @@ func (p *Plan) Differences() (all []Difference) {
 		if d.Action != Review {
 			continue
 		}
-		if d.resting != nil {
-			return []Difference{p.againstResting(d.resting)}
+		if d.goneAside != nil {
+			return []Difference{p.againstAside(d.goneAside)}
 		}
 		for i, f := range d.Files {
-			entries = append(entries, place{file: f})
-			changed[bare(f.Name)] = d.places[i].trained()
+			entries = append(entries, linkedFile{file: f})
+			changed[bare(f.Name)] = d.linked[i].trained()
 		}
 	}
 	if len(changed) == 0 { // as at nearly every look
@@ -73,15 +73,15 @@ func (p *Plan) Differences() (all []Difference) {
 	return all
 }
 
-// againstResting returns the difference between a resting period and the files that may have its records now.
-func (p *Plan) againstResting(resting *gonePeriod) Difference {
-	now := slices.DeleteFunc(slices.Clone(resting.files), func(f File) bool { return !p.known.has(f) })
+// againstAside returns the difference between a period of known.goneAside and the files that may have its records now.
+func (p *Plan) againstAside(goneAside *gonePeriod) Difference {
+	now := slices.DeleteFunc(slices.Clone(goneAside.files), func(f File) bool { return !p.known.has(f) })
 	for _, d := range p.Decisions {
-		if d.resting == resting {
+		if d.goneAside == goneAside {
 			now = append(now, d.Files...)
 		}
 	}
-	return Difference{Periods: periodsByName(now), resting: resting}
+	return Difference{Periods: periodsByName(now), goneAside: goneAside}
 }
 
 func periodsByName(files []File) [][]File {
@@ -90,14 +90,14 @@ func periodsByName(files []File) [][]File {
 }
 
 // related groups files that may have each other's records: those of a period, of periods that overlap, and of one name.
-func related(entries []place) (groups [][]place) {
+func related(entries []linkedFile) (groups [][]linkedFile) {
 	rewritten := map[string]bool{}
 	for _, k := range entries {
 		if k.file.Rewritten && !k.file.Dated() {
 			rewritten[path.Dir(bare(k.file.Name))] = true
 		}
 	}
-	all := job.Periods(entries, func(k place) (string, job.Span) {
+	all := job.Periods(entries, func(k linkedFile) (string, job.Span) {
 		if folder := path.Dir(bare(k.file.Name)); rewritten[folder] {
 			return folder, k.file.Span
 		}
@@ -132,7 +132,7 @@ func related(entries []place) (groups [][]place) {
 			}
 		}
 	}
-	groups = make([][]place, len(all))
+	groups = make([][]linkedFile, len(all))
 	for p, period := range all {
 		groups[root(p)] = append(groups[root(p)], period...)
 	}

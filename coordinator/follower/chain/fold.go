@@ -50,27 +50,27 @@ func (l *Link) keepDigests(keep func(digest) bool) (dropped int) {
 // Count is the number of the link's files, also of those whose names are not kept.
 func (l *Link) Count() int { return len(l.Files) + len(l.Digests)/len(digest{}) + l.Forgotten }
 
-// place is the link that has a file, or nil, and the file as it was then.
-type place struct {
+// linkedFile is a file as the chain has recorded it, with its link. The link is nil if the chain lacks the file.
+type linkedFile struct {
 	link *Link
 	file File
 }
 
-func (p place) trained() bool { return p.link != nil && p.link.State == Trained }
+func (p linkedFile) trained() bool { return p.link != nil && p.link.State == Trained }
 
-// places returns that of each file. The first model stands for those that have the merged files.
-func (c Chain) places(seen []File) []place {
+// locate looks each file up in the chain. A merged file is in no link, and counts as part of the first model.
+func (c Chain) locate(seen []File) []linkedFile {
 	type folded struct {
 		link   *Link
 		digest digest
 	}
-	named := map[string]place{}
+	named := map[string]linkedFile{}
 	digested := map[[keyBytes]byte]folded{}
 	var first, head *Link
 	for i := range c {
 		l := &c[i]
 		for _, f := range l.Files {
-			named[bare(f.Name)] = place{l, f}
+			named[bare(f.Name)] = linkedFile{l, f}
 		}
 		for _, d := range l.digests() {
 			digested[d.key()] = folded{l, d}
@@ -80,7 +80,7 @@ func (c Chain) places(seen []File) []place {
 			head = l
 		}
 	}
-	all := make([]place, len(seen))
+	all := make([]linkedFile, len(seen))
 	for i, f := range seen {
 		if k, ok := named[bare(f.Name)]; ok {
 			all[i] = k
@@ -90,7 +90,7 @@ func (c Chain) places(seen []File) []place {
 				all[i].file = f
 			}
 		} else if head != nil && first.Number <= f.Merged && f.Merged <= head.Number {
-			all[i] = place{first, f}
+			all[i] = linkedFile{first, f}
 		}
 	}
 	return all
@@ -116,7 +116,7 @@ func (c Chain) Fold(present []File, keep, whole int) (changed, removed []Link) {
 	old := max(0, len(c)-whole)
 	settled := c.settled(keep)
 	// A folder that seems empty may only be out of reach.
-	reachable := slices.ContainsFunc(c[old:].places(present), place.trained)
+	reachable := slices.ContainsFunc(c[old:].locate(present), linkedFile.trained)
 	gone := 0
 	for i, l := range slices.Backward(c) {
 		if l.Number > settled || l.State != Trained && l.State != Aside || len(changed) == changeMax {

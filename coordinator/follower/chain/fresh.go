@@ -27,8 +27,8 @@ func (f *Fresh) Pending() bool { return f != nil && f.Checkpoint == "" && f.Why 
 func (c Chain) Recent(present []File, seconds int64) (files []File) {
 	first := c[len(c)-c.RecentLinks(seconds)].Number
 	head := c.Head()
-	for i, k := range c.places(present) {
-		sound := k.trained() || k.standing().In(Unusual, Unfinished) && k.link.Number < head.Number
+	for i, k := range c.locate(present) {
+		sound := k.trained() || k.state().In(Unusual, Unfinished) && k.link.Number < head.Number
 		if sound && k.link.Number >= first && Same(k.file, present[i]) {
 			files = append(files, present[i])
 		}

@@ -71,7 +71,7 @@ func (c Chain) Rejected(r Rejection, present []File, found ...Finding) []Link {
 		}
 	}
 	var sources Chain // the links that give the matured files up
-	for i, k := range c.places(r.Matured) {
+	for i, k := range c.locate(r.Matured) {
 		if k.link != nil && k.link.State == Aside && k.file.HeldBack != "" && Same(k.file, r.Matured[i]) {
 			r.Model = bare(k.file.Name) + " was read with it: " + k.file.HeldBack
 			continue // holding it back once more would change nothing, and the same job would fail for ever
@@ -102,7 +102,7 @@ func (c Chain) Rejected(r Rejection, present []File, found ...Finding) []Link {
 
 // moved reports whether a period has the records of a learned one that is gone, as after the repair of a wrong date. It is no duplicate.
 func (c Chain) moved(period, present []File) bool {
-	return slices.ContainsFunc(c.learned(), func(k place) bool {
+	return slices.ContainsFunc(c.learned(), func(k linkedFile) bool {
 		return k.file.Records > 0 && sameRecords([]File{k.file}, period) && len(among([]File{k.file}, present)) == 0
 	})
 }

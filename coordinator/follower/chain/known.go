@@ -11,7 +11,7 @@ import (
 
 // known is what the files that are there tell about those that the chain has.
 type known struct {
-	learned []place
+	learned []linkedFile
 	present map[string]File
 	// newest is the time of the newest learned records, and matured that of the newest whose labels are complete. Both may be 0.
 	newest, matured int64
@@ -23,12 +23,13 @@ type known struct {
 	spans []job.Span
 	// gone are the periods of the learned files that are no longer as they were.
 	gone []gonePeriod
-	// resting are the withdrawn and the unusual periods whose records are known, and of which some file is no longer as it was.
-	resting []gonePeriod
+	// goneAside are the periods that were rolled back, left out or unusual, and of which a file has since changed or gone. Their
+	// digests recognize the same records in new files, which must then stay aside too.
+	goneAside []gonePeriod
 }
 
 type gonePeriod struct {
-	link  *Link // of a resting one
+	link  *Link // nil for a learned period
 	files []File
 	names map[string]File
 	span  job.Span
@@ -70,7 +71,7 @@ func (c Chain) known(t Table) *known {
 		k.gone = append(k.gone, newGonePeriod(nil, p))
 	}
 	for i := range c {
-		k.addResting(&c[i])
+		k.addGoneAside(&c[i])
 		if c[i].State == Trained && c[i].Retook != "" {
 			k.changed = min(spanOf(c[i].Files).Oldest, k.newest)
 		}
@@ -78,13 +79,13 @@ func (c Chain) known(t Table) *known {
 	return k
 }
 
-func (k *known) addResting(l *Link) {
+func (k *known) addGoneAside(l *Link) {
 	if l.State != Aside {
 		return
 	}
 	for _, p := range periods(l.Files) {
-		if records, _ := identity(p); records > 0 && l.Standing(p[0]).In(RolledBack, LeftOut, Unusual) && !k.hasAll(p) {
-			k.resting = append(k.resting, newGonePeriod(l, p))
+		if records, _ := identity(p); records > 0 && l.StateOf(p[0]).In(RolledBack, LeftOut, Unusual) && !k.hasAll(p) {
+			k.goneAside = append(k.goneAside, newGonePeriod(l, p))
 		}
 	}
 }
@@ -137,11 +138,11 @@ func (k *known) replaces(f File) (files int) {
 	return files
 }
 
-// restingOf returns the resting period whose records a new or changed file may have, or nil.
-func (k *known) restingOf(f File, at place) *gonePeriod {
-	for i, p := range k.resting {
+// goneAsideOf returns the period of goneAside whose records a new or changed file may have, or nil.
+func (k *known) goneAsideOf(f File, at linkedFile) *gonePeriod {
+	for i, p := range k.goneAside {
 		if (at.link == nil || at.link == p.link) && p.mayBeIn(f, true) {
-			return &k.resting[i]
+			return &k.goneAside[i]
 		}
 	}
 	return nil

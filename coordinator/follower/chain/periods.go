@@ -43,7 +43,7 @@ func namesOf(files []File) (names []string) {
 
 // learned returns the files with names that the newest model stands for, in the order of their links. Earlier releases have
 // stored no times, so theirs come from the names.
-func (c Chain) learned() (all []place) {
+func (c Chain) learned() (all []linkedFile) {
 	for i := range c {
 		for _, f := range c[i].Files {
 			if c[i].State != Trained || isServed(f) {
@@ -52,7 +52,7 @@ func (c Chain) learned() (all []place) {
 			if !c[i].Table && !f.Dated() {
 				f.Span = spanInName(f.Name)
 			}
-			all = append(all, place{&c[i], f})
+			all = append(all, linkedFile{&c[i], f})
 		}
 	}
 	return all
@@ -60,8 +60,8 @@ func (c Chain) learned() (all []place) {
 
 func spanInName(name string) job.Span { return cmp.Or(job.FolderSpan(name), job.NameSpan(name)) }
 
-func filesOf(places []place) (files []File) {
-	for _, k := range places {
+func filesOf(linked []linkedFile) (files []File) {
+	for _, k := range linked {
 		files = append(files, k.file)
 	}
 	return files
@@ -72,9 +72,9 @@ func beyond(f File, newest int64) bool {
 	return newest > 0 && f.Newest > newest+min(f.Seconds()/24, daySeconds/2)
 }
 
-// Dated gives the files that a link has as they are the times that it knows, and returns the places of all others.
+// Dated gives the files that a link has as they are the times that it knows, and returns the indexes of all others.
 func (c Chain) Dated(files []File) (unknown []int) {
-	for i, k := range c.places(files) {
+	for i, k := range c.locate(files) {
 		switch {
 		case k.link == nil || !Same(k.file, files[i]):
 			unknown = append(unknown, i)

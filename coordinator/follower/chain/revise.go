@@ -111,14 +111,14 @@ func (c Chain) hold(l Link) []Link {
 
 // letGo returns the links that have some files aside, without those.
 func (c Chain) letGo(files []File) Chain {
-	aside := slices.DeleteFunc(c.places(files), func(k place) bool { return k.link == nil || k.link.State != Aside })
+	aside := slices.DeleteFunc(c.locate(files), func(k linkedFile) bool { return k.link == nil || k.link.State != Aside })
 	return c.each(aside, func(l Link) Link { return l.without(namesOf(files)...) })
 }
 
-// each returns the links of some places after a change, each once. It goes by the chain as it is now, which earlier differences may
+// each returns the links of some files after a change, each once. It goes by the chain as it is now, which earlier differences may
 // have changed.
-func (c Chain) each(places []place, change func(Link) Link) (changed Chain) {
-	for _, k := range places {
+func (c Chain) each(linked []linkedFile, change func(Link) Link) (changed Chain) {
+	for _, k := range linked {
 		if _, done := changed.find(k.link.Number); !done {
 			changed = changed.Apply([]Link{change(c.current(k.link))})
 		}
@@ -139,8 +139,8 @@ func (c Chain) Skip(d Difference) []Link {
 // Revise settles a difference, and returns the links that change. The first is the one that counts, and the others only forget
 // files. found has what the gate says of each period, and is empty if there is no gate.
 func (c Chain) Revise(d Difference, found []Finding) []Link {
-	if d.resting != nil {
-		return []Link{c.rested(d, found)}
+	if d.goneAside != nil {
+		return []Link{c.reviseAside(d, found)}
 	}
 	if broken := d.broken(found); len(broken) > 0 {
 		return append(c.hold(Link{Why: heldBack, Files: broken, Reviewed: true}), c.missing(d, broken)...)
@@ -172,10 +172,10 @@ func (c Chain) Revise(d Difference, found []Finding) []Link {
 	return append([]Link{home}, rest...)
 }
 
-// rested returns the link of a resting period. The same records stay as they are, under their new names. Other records are new, so the
-// link only forgets which ones it had.
-func (c Chain) rested(d Difference, found []Finding) Link {
-	before := d.resting.files
+// reviseAside returns the link of a period that was set aside, and whose files have changed. The same records stay as they are,
+// under their new names. Other records are new, so the link only forgets which ones it had.
+func (c Chain) reviseAside(d Difference, found []Finding) Link {
+	before := d.goneAside.files
 	now := identified(slices.Concat(d.Periods...), found)
 	if !sameRecords(before, now) {
 		now = identified(before, nil)
@@ -183,7 +183,7 @@ func (c Chain) rested(d Difference, found []Finding) Link {
 	for i := range now {
 		now[i].HeldBack, now[i].Plausible = before[0].HeldBack, before[0].Plausible
 	}
-	l := c.current(d.resting.link).without(namesOf(before)...)
+	l := c.current(d.goneAside.link).without(namesOf(before)...)
 	l.Files = append(l.Files, now...)
 	return l
 }
@@ -192,7 +192,7 @@ func (c Chain) rested(d Difference, found []Finding) Link {
 func (c Chain) missing(d Difference, broken []File) Chain {
 	span := spanOf(broken)
 	now := byName(slices.Concat(d.Periods...))
-	lost := slices.DeleteFunc(slices.Clone(d.learned), func(k place) bool {
+	lost := slices.DeleteFunc(slices.Clone(d.learned), func(k linkedFile) bool {
 		return Same(now[bare(k.file.Name)], k.file) || span.Dated() && !span.Overlaps(k.file.Span)
 	})
 	return c.each(lost, func(l Link) Link { return l.withDeleted(filesOf(lost)) })
@@ -232,7 +232,7 @@ func (d Difference) broken(found []Finding) (held []File) {
 // oldest link with newer records, so that it leaves the recent ones with those.
 func (c Chain) homeOf(d Difference) *Link {
 	var home *Link
-	for _, k := range slices.Concat(d.learned, c.places(d.Added())) {
+	for _, k := range slices.Concat(d.learned, c.locate(d.Added())) {
 		if k.trained() && (home == nil || k.link.Number > home.Number) {
 			home = k.link
 		}
@@ -295,7 +295,7 @@ func (p *Plan) Deleted() []Link {
 	if t.oldest == 0 || c.Active() != nil || p.With(Update) == nil || p.Rewriting() {
 		return nil
 	}
-	deleted := slices.DeleteFunc(slices.Clone(t.learned), func(k place) bool {
+	deleted := slices.DeleteFunc(slices.Clone(t.learned), func(k linkedFile) bool {
 		replaced := func(d Decision) bool { return spanOf(d.Files).Overlaps(k.file.Span) }
 		return k.file.Deleted || t.present[bare(k.file.Name)].Name != "" || t.oldest >= k.file.Oldest || slices.ContainsFunc(p.Decisions, replaced)
 	})

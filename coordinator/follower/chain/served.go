@@ -46,7 +46,7 @@ func withQuiet(all []waiting) []waiting {
 
 // Trained returns the files of servers that the model of the next link will have, among those seen.
 func (c Chain) Trained(seen []File, next *Link) (all []job.ServedFile) {
-	for i, k := range c.Apply([]Link{*next}).places(seen) {
+	for i, k := range c.Apply([]Link{*next}).locate(seen) {
 		if file, served := job.ParseServed(seen[i].Name); served && k.link != nil && (k.trained() || k.link.Number == next.Number) {
 			all = append(all, file)
 		}
@@ -77,7 +77,7 @@ func (c Chain) Merges(seen []File, keep int) (all []Merge) {
 	var today int64
 	files := map[group][]File{}
 	settled := c.settled(keep)
-	for i, k := range c.places(seen) {
+	for i, k := range c.locate(seen) {
 		f := seen[i]
 		served, ok := job.ParseServed(f.Name)
 		if !ok || !k.trained() || served.Follower != "" && f.Merged == 0 { // two followers must not merge each other's files for ever

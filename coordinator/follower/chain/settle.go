@@ -6,10 +6,11 @@ import "time"
 type Settling struct {
 	Time time.Duration
 	// since is how long each file has been as it is.
-	since map[string]standing
+	since map[string]sighting
 }
 
-type standing struct {
+// sighting is a version of a file, and when it was first seen.
+type sighting struct {
 	file File
 	at   time.Time
 }
@@ -17,7 +18,7 @@ type standing struct {
 // Still returns those of the files found now that have not changed for the settling time. The time before the first look
 // counts too. A second look must still confirm it, because a file server's clock may be behind.
 func (s *Settling) Still(found []File, now time.Time) (still []File) {
-	since := make(map[string]standing, len(found))
+	since := make(map[string]sighting, len(found))
 	written := now
 	if s.since == nil {
 		written = lastWrite(found, now)
@@ -26,7 +27,7 @@ func (s *Settling) Still(found []File, now time.Time) (still []File) {
 		was, ok := s.since[f.Name]
 		unchanged := ok && Same(was.file, f)
 		if !unchanged {
-			was = standing{f, written}
+			was = sighting{f, written}
 		}
 		since[f.Name] = was
 		if !f.Uncommitted && (f.Whole || unchanged && now.Sub(was.at) >= s.Time) {

@@ -47,11 +47,11 @@ func TestOnlyALaterDayFinishesAShortOne(t *testing.T) {
 	}
 	c := append(learnedDays(1, 3), Link{Number: 2, State: Aside, Job: "m", Table: true, Files: hours})
 	p := c.decide(slices.Concat(days(1, 3), hours), 0)
-	if got := p.Decisions[0].Standing; got != Unfinished || len(p.With(Hold)) > 0 {
+	if got := p.Decisions[0].State; got != Unfinished || len(p.With(Hold)) > 0 {
 		t.Errorf("after its second hour the day is %s, and %d files ask for a person", got, len(p.With(Hold)))
 	}
 	p = c.decide(slices.Concat(days(1, 3), hours, days(5, 5)), 0)
-	if got := p.Decisions[0].Standing; got != Unusual {
+	if got := p.Decisions[0].State; got != Unusual {
 		t.Errorf("after the next day it is %s", got)
 	}
 }
@@ -82,9 +82,9 @@ func TestADayThatHasMovedToItsRightDateIsNoDuplicate(t *testing.T) {
 	c[0].Files[0].Records, c[0].Files[0].Digest = 10, "ab"
 	c = append(c, Link{Number: 2, State: Training, Job: "m", Table: true, Files: days(7, 7)})
 	r := Rejection{Files: map[string]string{"d=7/a": "it has the same records as d=19/a"}}
-	for want, present := range map[Standing][]File{Unusual: days(7, 7), HeldBack: days(7, 19)} {
+	for want, present := range map[FileState][]File{Unusual: days(7, 7), HeldBack: days(7, 19)} {
 		l := c.Rejected(r, present, Finding{File: "d=7/a", Records: 10, Digest: "ab"})[0]
-		if got := l.Standing(l.Files[0]); got != want {
+		if got := l.StateOf(l.Files[0]); got != want {
 			t.Errorf("among %d files it is %s, want %s", len(present), got, want)
 		}
 	}
@@ -123,7 +123,7 @@ func TestALinkOfAnySizeIsStoredInSmallRecords(t *testing.T) {
 
 func TestAFileThatARelease07HasLeftOutStaysOut(t *testing.T) {
 	l, err := Decode([]byte(`{"number": 2, "state": "aside", "why": "left out", "files": [{"name": "a"}]}`), nil)
-	if err != nil || l.Standing(l.Files[0]) != LeftOut {
+	if err != nil || l.StateOf(l.Files[0]) != LeftOut {
 		t.Errorf("the link is %+v (error: %v)", l, err)
 	}
 }

@@ -50,7 +50,7 @@ func (p *Plan) Take() []Link {
 		return []Link{rest, next}
 	}
 	if at := slices.IndexFunc(p.Decisions, func(d Decision) bool { return d.Action == Retry }); at >= 0 {
-		f, was := p.Decisions[at].Files[0], p.Decisions[at].places[0]
+		f, was := p.Decisions[at].Files[0], p.Decisions[at].linked[0]
 		f.Late = was.file.Late || cmp.Or(c.Head(), was.link).Number > was.link.Number
 		next.Files, next.Once, next.Failures = []File{f}, true, was.link.Failures
 		return []Link{was.link.without(f.Name), p.withoutRepeated(next)}
@@ -66,10 +66,10 @@ func (p *Plan) Take() []Link {
 			break
 		}
 		next.Files = append(next.Files, w.File)
-		if w.Standing.In(Unusual, Unfinished) {
+		if w.Decision.State.In(Unusual, Unfinished) {
 			next.Retook = p.retook
 		}
-		if w.Standing == Unusual && w.Released {
+		if w.Decision.State == Unusual && w.Released {
 			next.Note = Called(w.Files) + ": " + w.Reason
 		}
 		if served, ok := job.ParseServed(w.Name); ok {
@@ -118,8 +118,8 @@ func (p *Plan) waiting() (all []waiting) {
 			if f.Dated() && newest.Dated() { // the names of parts have no order
 				w.Late = f.Newest < newest.Newest && !f.SameDay(newest) && !f.Quiet
 			}
-			if !d.places[n].trained() {
-				w.aside = d.places[n].link
+			if !d.linked[n].trained() {
+				w.aside = d.linked[n].link
 			}
 			if d.Action == Update || f.Quiet {
 				all = append(all, w)

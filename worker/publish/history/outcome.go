@@ -12,8 +12,8 @@ import (
 // skipped reports whether a link only says where a chain began. That changes nothing about the days of an earlier chain.
 func skipped(l chain.Link) bool { return l.State == chain.Aside && l.Job == "" && !l.LeftOut }
 
-// outcomes has that of each standing. Any other is waiting.
-var outcomes = map[chain.Standing]report.DayOutcome{
+// outcomes maps the state of a file to the outcome of its day. A day in any other state is waiting.
+var outcomes = map[chain.FileState]report.DayOutcome{
 	chain.Learned:    report.DayPublished,
 	chain.Unusual:    report.DayUnusual,
 	chain.HeldBack:   report.DayHeldBack,
@@ -24,11 +24,11 @@ var outcomes = map[chain.Standing]report.DayOutcome{
 
 // setOutcomes derives what has become of each day. One of which the chain knows nothing any more stays as it was.
 func setOutcomes(days []report.Day, links chain.Chain, newest uint64, withdrawn map[uint64]bool) {
-	type place struct {
+	type linkedFile struct {
 		link *chain.Link
 		file chain.File
 	}
-	byName := map[string]place{}
+	byName := map[string]linkedFile{}
 	byNumber := map[uint64]*chain.Link{}
 	for i := range links {
 		l := &links[i]
@@ -37,7 +37,7 @@ func setOutcomes(days []report.Day, links chain.Chain, newest uint64, withdrawn 
 		}
 		byNumber[l.Number] = l
 		for _, file := range l.Files {
-			byName[gate.Name(file.Name)] = place{l, file}
+			byName[gate.Name(file.Name)] = linkedFile{l, file}
 		}
 	}
 	for i := range days {
@@ -53,22 +53,22 @@ func setOutcomes(days []report.Day, links chain.Chain, newest uint64, withdrawn 
 		if letGo && (judged || len(l.Files) > 0 && d.Outcome != report.DayPublished) {
 			continue // that holds until the next verdict, which never comes if the file was deleted or has only got another name
 		}
-		standing := l.Standing(at.file)
+		state := l.StateOf(at.file)
 		switch {
 		case withdrawn[l.Number]:
-			standing = chain.RolledBack
-		case letGo || standing == chain.Learned && l.Number > newest:
-			standing = chain.New
+			state = chain.RolledBack
+		case letGo || state == chain.Learned && l.Number > newest:
+			state = chain.New
 		}
 		d.Link, d.Note = l.Number, l.Note
-		d.Outcome = cmp.Or(outcomes[standing], report.DayWaiting)
+		d.Outcome = cmp.Or(outcomes[state], report.DayWaiting)
 		d.Model, d.Why = "", ""
 		switch {
-		case standing == chain.Learned:
+		case state == chain.Learned:
 			d.Model = l.Name()
-		case standing == chain.RolledBack:
+		case state == chain.RolledBack:
 			d.Why = "model " + l.Name() + " was given up"
-		case !standing.In(chain.New, chain.Released, chain.LeftOut):
+		case !state.In(chain.New, chain.Released, chain.LeftOut):
 			d.Why = cmp.Or(at.file.HeldBack, l.Why)
 		}
 	}

@@ -35,8 +35,8 @@ const (
 // must be found again at once.
 var reconnect = backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second}
 
-// link is the way to a server. The mutex of remote guards it.
-type link struct {
+// peer is a server, with the connection to it. The mutex of remote guards it.
+type peer struct {
 	Member
 	stop context.CancelFunc // ends watch
 	conn *connection
@@ -68,26 +68,26 @@ func (c *Client) Unreachable() (nodes []string) {
 func (r *remote) unreachable(m Member) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l := r.links[m.Address]
+	l := r.peers[m.Address]
 	return l != nil && l.unreachable
 }
 
 // begin returns the connection for a call, after which end must be called.
-func (r *remote) begin(ctx context.Context, m Member, shard uint32) (*link, *grpc.ClientConn, error) {
+func (r *remote) begin(ctx context.Context, m Member, shard uint32) (*peer, *grpc.ClientConn, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if ctx.Err() != nil { // the slower half of a pull may begin after Close
 		return nil, nil, ctx.Err()
 	}
-	l := r.links[m.Address]
+	l := r.peers[m.Address]
 	if l == nil {
 		conn, err := r.connect(m.Address)
 		if err != nil {
 			return nil, nil, err
 		}
 		ctx, stop := context.WithCancel(context.Background())
-		l = &link{Member: m, conn: conn, stop: stop}
-		r.links[m.Address] = l
+		l = &peer{Member: m, conn: conn, stop: stop}
+		r.peers[m.Address] = l
 		go r.watch(ctx, l)
 	}
 	l.calls++
@@ -97,7 +97,7 @@ func (r *remote) begin(ctx context.Context, m Member, shard uint32) (*link, *grp
 }
 
 // end notes how a call has ended. One that its caller has given up says nothing about the server.
-func (r *remote) end(l *link, err error, givenUp bool) {
+func (r *remote) end(l *peer, err error, givenUp bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	l.calls--
@@ -114,7 +114,7 @@ func isAnswer(err error) bool {
 }
 
 // watch tests a link whenever it is in doubt, until ctx ends.
-func (r *remote) watch(ctx context.Context, l *link) {
+func (r *remote) watch(ctx context.Context, l *peer) {
 	patience := pingPatience
 	var replaced time.Time
 	for ctxtime.Sleep(ctx, quietMax) {
@@ -135,7 +135,7 @@ func (r *remote) watch(ctx context.Context, l *link) {
 
 // test pings a server, and replaces the connection if only a new one answers: a gateway may have forgotten the old one, or the
 // server's name may have another address. It reports whether it has given up a connection that was silent, and not broken.
-func (r *remote) test(ctx context.Context, l *link, patience time.Duration) (silent bool) {
+func (r *remote) test(ctx context.Context, l *peer, patience time.Duration) (silent bool) {
 	r.mu.Lock()
 	old := l.conn
 	request := &proto.ShardStatusRequest{Job: r.job, Run: r.client.run, Shard: l.shard}
@@ -212,10 +212,10 @@ func (r *remote) close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var errs []error
-	for _, l := range r.links {
+	for _, l := range r.peers {
 		l.stop()
 		errs = append(errs, l.conn.Close())
 	}
-	clear(r.links)
+	clear(r.peers)
 	return errors.Join(errs...)
 }

@@ -2,32 +2,32 @@ package chain
 
 import "slices"
 
-// Standing is what has become of a file, and so of its period.
-type Standing string
+// FileState is what has become of a file, and so of its period.
+type FileState string
 
-// The standings. docs/incremental-training.md describes them.
+// The states. docs/incremental-training.md describes them.
 const (
-	New     Standing = "new"
-	InJob   Standing = "in_job"
-	Learned Standing = "learned"
+	New     FileState = "new"
+	InJob   FileState = "in_job"
+	Learned FileState = "learned"
 	// Early files were too few for a job, and go with the next ones.
-	Early Standing = "too_few"
+	Early FileState = "too_few"
 	// Unusual files are sound, but give no update. Unfinished ones are unusual, and have only a part of their day.
-	Unusual    Standing = "unusual"
-	Unfinished Standing = "unfinished"
+	Unusual    FileState = "unusual"
+	Unfinished FileState = "unfinished"
 	// HeldBack files have failed the gate for damage, and Released ones wait for a job because somebody has overruled it.
-	HeldBack Standing = "held_back"
-	Released Standing = "released"
+	HeldBack FileState = "held_back"
+	Released FileState = "released"
 	// Failed files are those of a job that has failed or was cancelled.
-	Failed     Standing = "failed"
-	RolledBack Standing = "rolled_back"
-	LeftOut    Standing = "left_out"
+	Failed     FileState = "failed"
+	RolledBack FileState = "rolled_back"
+	LeftOut    FileState = "left_out"
 	// Skipped files were there before a follower that began with --new-only.
-	Skipped Standing = "skipped"
+	Skipped FileState = "skipped"
 )
 
-// Standing derives that of one of the link's files. l may be nil.
-func (l *Link) Standing(f File) Standing {
+// FileState derives that of one of the link's files. l may be nil.
+func (l *Link) StateOf(f File) FileState {
 	switch {
 	case l == nil:
 		return New
@@ -55,13 +55,13 @@ func (l *Link) Standing(f File) Standing {
 	return HeldBack
 }
 
-// In reports whether the standing is one of some.
-func (s Standing) In(some ...Standing) bool { return slices.Contains(some, s) }
+// In reports whether the state is one of some.
+func (s FileState) In(some ...FileState) bool { return slices.Contains(some, s) }
 
-// CountOf returns how many of the link's named files have one of some standings.
-func (l *Link) CountOf(some ...Standing) (files int) {
+// CountOf returns how many of the link's named files have one of some states.
+func (l *Link) CountOf(some ...FileState) (files int) {
 	for _, f := range l.Files {
-		if l.Standing(f).In(some...) {
+		if l.StateOf(f).In(some...) {
 			files++
 		}
 	}
@@ -71,4 +71,4 @@ func (l *Link) CountOf(some ...Standing) (files int) {
 // tried reports whether a job or the gate has looked at the link's files.
 func (l *Link) tried() bool { return l.Job != "" || l.Reviewed }
 
-func (p place) standing() Standing { return p.link.Standing(p.file) }
+func (p linkedFile) state() FileState { return p.link.StateOf(p.file) }

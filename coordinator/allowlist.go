@@ -16,14 +16,14 @@ import (
 // A submitter's job is confined to the places that the cluster's operator has listed. The coordinator refuses what a request names
 // outside of them. Links and the files themselves can name further places, so the job also takes an allowlist to every process.
 
-// Places are absolute paths and URLs, in which {user} stands for a submitter's name.
-type Places struct {
+// AllowedLocations has the absolute paths and URLs that submitters may use. In them, {user} stands for a submitter's name.
+type AllowedLocations struct {
 	Data, Checkpoints, Stores []string
 }
 
 // confinement is what one submitter may use. That of anybody else is nil.
 type confinement struct {
-	Places
+	AllowedLocations
 	// usual is the coordinator's folder of checkpoints, and taken are the stores of other people and of the follower.
 	usual string
 	taken []string
@@ -41,7 +41,7 @@ func (l *leader) confinementOf(who identity.Identity) *confinement {
 		}
 		return all
 	}
-	c := &confinement{Places: Places{own(l.allowed.Data), own(l.allowed.Checkpoints), own(l.allowed.Stores)}, usual: l.checkpointDir}
+	c := &confinement{AllowedLocations: AllowedLocations{own(l.allowed.Data), own(l.allowed.Checkpoints), own(l.allowed.Stores)}, usual: l.checkpointDir}
 	if f, err := l.follower.Following(); err == nil { // else there is none
 		c.taken = append(c.taken, f.GetModels())
 	}
@@ -120,7 +120,7 @@ func (c *confinement) check(j *job.Job, r *proto.SubmitRequest) error {
 // checkWritten checks a job's folder of checkpoints and its store. Either may be empty.
 func (c *confinement) checkWritten(dir, store string) error {
 	if dir == "" && store == "" && c.usual == "" { // a submitter may not read the servers, which hold colleagues' models too
-		return errNoPlace
+		return errNoCheckpointDir
 	}
 	if err := within(store, c.Stores); err != nil {
 		return fmt.Errorf("--publish: %w; choose one of them, or ask the operator for --allow-stores", err)

@@ -11,26 +11,26 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// placeTimeout bounds the try whether checkpoints can be written.
-const placeTimeout = 20 * time.Second
+// dirCheckTimeout bounds the test whether checkpoints can be written.
+const dirCheckTimeout = 20 * time.Second
 
-// placeTry is the try whether checkpoints can be written where the job wants them. It
+// dirCheck is the state of the test whether checkpoints can be written to the job's spec.checkpoint.dir. It
 // ends before the training begins: a wrong key or bucket is told then, not by the lack
 // of checkpoints when they are needed.
-type placeTry int
+type dirCheck int
 
 const (
-	placeUntried placeTry = iota
-	placeTrying
-	placeTried
+	dirUnchecked dirCheck = iota
+	dirChecking
+	dirChecked
 )
 
-// tryPlace begins the try. What it finds is told (see failure) and ends no job:
-// the place may come back, and every checkpoint that is due tries it again. A job whose model is to be kept waits for
-// the place. Before it has trained, it can do so without holding up the queue.
-func (c *checkpoints) tryPlace(ctx context.Context, now time.Time) {
+// checkDir begins the test. What it finds is told (see failure) and ends no job:
+// the folder may come back, and every checkpoint that is due tries it again. A job whose model is to be kept waits for
+// the folder. Before it has trained, it can do so without holding up the queue.
+func (c *checkpoints) checkDir(ctx context.Context, now time.Time) {
 	l, r := c.leader, c.run
-	if c.place != placeUntried || r.phase() != proto.Phase_PHASE_STARTING || now.Before(c.retryAt) {
+	if c.dirCheck != dirUnchecked || r.phase() != proto.Phase_PHASE_STARTING || now.Before(c.retryAt) {
 		return
 	}
 	if !r.submitted.Keep {
@@ -38,33 +38,33 @@ func (c *checkpoints) tryPlace(ctx context.Context, now time.Time) {
 	}
 	dir := r.job.Spec.Checkpoint.Dir
 	if !c.automatic() && !strings.Contains(dir, "://") {
-		c.place = placeTried
+		c.dirCheck = dirChecked
 		return
 	}
-	c.place = placeTrying
+	c.dirCheck = dirChecking
 	l.side.Go(func() {
-		ctx, cancel := context.WithTimeout(ctx, placeTimeout)
+		ctx, cancel := context.WithTimeout(ctx, dirCheckTimeout)
 		defer cancel()
 		err := stored.With(ctx, dir, func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		c.place = placeTried
+		c.dirCheck = dirChecked
 		c.failure = ""
 		if err != nil {
 			c.failure = err.Error()
 			l.log.Error("checkpoints cannot be written: a trial checkpoint failed", "job", r.name, "error", err)
 		}
 		if err != nil && r.submitted.Keep {
-			c.place = placeUntried
+			c.dirCheck = dirUnchecked
 			c.retryAt = time.Now().Add(retryPause)
 		}
 		l.poke()
 	})
 }
 
-// awaitsPlace reports whether the job does not begin because its checkpoints cannot be written.
-func (c *checkpoints) awaitsPlace() bool {
-	return c.run.phase() == proto.Phase_PHASE_STARTING && c.place != placeTried && c.failure != ""
+// awaitsDir reports whether the job does not begin because its checkpoints cannot be written.
+func (c *checkpoints) awaitsDir() bool {
+	return c.run.phase() == proto.Phase_PHASE_STARTING && c.dirCheck != dirChecked && c.failure != ""
 }
 
 // automatic reports whether the job makes checkpoints without being asked.
