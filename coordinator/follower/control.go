@@ -175,7 +175,7 @@ func (f *follower) tell() *proto.Follower {
 	for _, link := range slices.Backward(f.chain) {
 		files := tellFiles(&link, link.Files)
 		switch {
-		case link.Early && head != nil: // nobody has to do anything about it
+		case link.Cause == chain.Early && head != nil: // nobody has to do anything about it
 			link.State = chain.Again
 		case link.State == chain.Trained:
 			told.Files += uint64(link.Count())
@@ -213,7 +213,7 @@ func (f *follower) tell() *proto.Follower {
 func tellFiles(of *chain.Link, files []chain.File) (told []*proto.FollowedFile) {
 	for _, file := range files[:min(len(files), filesTold)] {
 		one := &proto.FollowedFile{Name: file.Name, Bytes: uint64(file.Size), Late: file.Late, Standing: string(of.StateOf(file))}
-		if !file.Released {
+		if file.State != chain.Released {
 			one.HeldBack = file.HeldBack
 		}
 		told = append(told, one)

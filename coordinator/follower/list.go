@@ -22,8 +22,8 @@ import (
 const (
 	// ListName is the file of that copy; docs/formats/models.md describes it.
 	ListName = "files.json"
-	// A list has foldedFormat once it lacks names, because earlier versions would train on those files again.
-	listFormat, foldedFormat = 1, 2
+	// listFormat is the version that is written. chain.Link.Check completes the links of earlier ones.
+	listFormat = 3
 )
 
 // fileList is the content of that file.
@@ -57,8 +57,8 @@ func (list *fileList) decode(text []byte, models string) error {
 	if err := json.Unmarshal(text, list); err != nil {
 		return err
 	}
-	if list.Format != listFormat && list.Format != foldedFormat {
-		return fmt.Errorf("it has format %d, and this version of fathom reads up to format %d", list.Format, foldedFormat)
+	if list.Format < 1 || list.Format > listFormat {
+		return fmt.Errorf("it has format %d, and this version of fathom reads up to format %d", list.Format, listFormat)
 	}
 	for i := range list.Links {
 		link := &list.Links[i]
@@ -80,9 +80,6 @@ func (list *fileList) decode(text []byte, models string) error {
 // that a copy of the place does not refer to the original.
 func (m *Manager) listOf(f *follower) *fileList {
 	list := &fileList{Format: listFormat, Job: f.job.Metadata.Name, Cluster: m.Identity, Links: append([]chain.Link{}, f.chain...)}
-	if f.chain.Folded() {
-		list.Format = foldedFormat
-	}
 	for i := range list.Links {
 		relocate(&list.Links[i], func(location string) string {
 			if _, name := checkpoint.Split(location, 3); checkpoint.Join(f.record.Models, name) == location {
@@ -214,7 +211,7 @@ func (m *Manager) adopt(ctx context.Context, f *follower, newOnly bool) error {
 			"add --new-only and --from with that same place. To train from scratch, publish to another place", models, obstacle)
 	}
 	if last > 0 { // no number names two models
-		f.chain = chain.Chain{{Number: last, State: chain.Aside}}
+		f.chain = chain.Chain{{Number: last, State: chain.Aside, Cause: chain.Skipped}}
 	}
 	if !newOnly {
 		return nil
@@ -222,7 +219,7 @@ func (m *Manager) adopt(ctx context.Context, f *follower, newOnly bool) error {
 	present, err := m.Storage.Arrivals(ctx, f.job.Spec.Data)
 	for part := range slices.Chunk(present, chain.FilesMax) {
 		last++
-		f.chain = append(f.chain, chain.Link{Number: last, State: chain.Aside, Files: part, Why: "it was there before files were followed"})
+		f.chain = append(f.chain, chain.Link{Number: last, State: chain.Aside, Cause: chain.Skipped, Files: part, Why: "it was there before files were followed"})
 	}
 	return err
 }

@@ -12,45 +12,51 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 )
 
-// File is a file as it was when it was found. Version tells its states apart.
+// File is one version of a data file, as a follower has found it, with what the follower has learned about it since.
 type File struct {
-	Name    string `json:"name"`
-	Size    int64  `json:"size"`
+	Name string `json:"name"`
+	Size int64  `json:"size"`
+	// Version changes whenever the file is written.
 	Version string `json:"version,omitempty"`
-	// Whole: it cannot be there in part.
-	Whole bool `json:"-"`
-	// Uncommitted: the job that writes to its folder has not ended. That job's working folder is such a file too.
-	Uncommitted bool `json:"-"`
-	// Late: files that come after it in their order had been taken already.
-	Late bool `json:"late,omitempty"`
-	// HeldBack is why the publishing gate keeps it aside.
-	HeldBack string `json:"held_back,omitempty"`
-	// Released: somebody has overruled the gate. A file that is still HeldBack waits for its job.
-	Released bool `json:"released,omitempty"`
-	// Quiet: a server has written it, and the model that had it was given up. The next one stores its events without training on them.
-	// Any other file is quiet if it was Early. Quiet files begin no job by themselves.
-	Quiet bool `json:"quiet,omitempty"`
-	// Merged is job.ServedFile.Model if this follower has merged it, and otherwise 0.
-	Merged uint64 `json:"-"`
-
 	// Span has the times of its records, if it belongs to a table that has times.
 	job.Span
-	// Records and Digest identify the records of the period that it is the first file of, whatever files they are in.
+	// Records and Digest identify the records of a period, whatever files they are in. Only the period's first file has them.
 	Records int64  `json:"records,omitempty"`
 	Digest  string `json:"digest,omitempty"`
-	// Plausible: the gate has found it unusual, but not damaged. Short: it may pass once the rest of its period has come.
-	Short     bool `json:"short,omitempty"`
-	Plausible bool `json:"plausible,omitempty"`
-	// Rechecked was set by release 0.7, and means nothing now.
-	Rechecked bool `json:"rechecked,omitempty"`
+
+	// State is the verdict on a file in a link that is Aside, and HeldBack its reason. Both are empty unless the file has a
+	// verdict of its own. Use Link.StateOf for the state of any file.
+	State    FileState `json:"state,omitempty"`
+	HeldBack string    `json:"held_back,omitempty"`
+	// Short says that the file may pass the gate once the rest of its period has come.
+	Short bool `json:"short,omitempty"`
 	// Replaces counts the learned files of its period that were gone when it was taken or held back.
 	Replaces int `json:"replaces,omitempty"`
-	// Waits: it has replaced files whose records waited for late labels, so the next update has to be told of it.
+
+	// Late says that later files had been learned before its job.
+	Late bool `json:"late,omitempty"`
+	// Overruled says that the gate must not stop its job.
+	Overruled bool `json:"released,omitempty"`
+	// Quiet says that it begins no job by itself, but goes with the next files. Either it was Early, or a server has written it
+	// and its model was rolled back. The next model then stores its events without training on them.
+	Quiet bool `json:"quiet,omitempty"`
+	// Waits says that it has replaced files whose records waited for late labels, so the next update has to be told of it.
 	Waits bool `json:"waits,omitempty"`
-	// Deleted: it is gone, and nothing sound has replaced it.
+	// Deleted says that it was learned and is gone, and that nothing sound has replaced it.
 	Deleted bool `json:"deleted,omitempty"`
-	// Rewritten: its table says that files have been removed, so it may have their records.
+
+	// The rest comes from the listing of the files, and is not stored.
+
+	// Whole says that the file appears all at once, as in an object store.
+	Whole bool `json:"-"`
+	// Uncommitted says that the job that writes to its folder has not ended. That job's working folder is such a file too.
+	Uncommitted bool `json:"-"`
+	// Rewritten says that its table's log has removed files, whose records it may have.
 	Rewritten bool `json:"-"`
+	// Merged is job.ServedFile.Model if this follower has merged the file, and otherwise 0.
+	Merged uint64 `json:"-"`
+
+	oldFileFlags
 }
 
 func bare(name string) string { return job.BareName(name) }
@@ -67,12 +73,14 @@ const (
 	Aside = "aside"
 )
 
-// Link is what became of some files. The last link never goes, so that no number names two models; files
-// that a link lets go are as new.
+// Link is one entry of a follower's history: a group of data files, and the model or the refusal that they led to. The last link is
+// never removed, so that no number names two models. A file that a link lets go counts as new.
 type Link struct {
 	Number uint64 `json:"number"`
 	State  string `json:"state"`
-	Files  []File `json:"files,omitempty"`
+	// Cause is the state of the files of a link that is Aside, and otherwise empty. It is New once the link has let them go.
+	Cause FileState `json:"cause,omitempty"`
+	Files []File    `json:"files,omitempty"`
 	// Digests stand for more files, and Forgotten counts those of which nothing is kept. See Fold.
 	Digests   []byte `json:"digests,omitempty"`
 	Forgotten int    `json:"forgotten,omitempty"`
@@ -84,10 +92,6 @@ type Link struct {
 	Note string `json:"note,omitempty"`
 	// Once: a job of these files failed for a reason that need not be theirs.
 	Once bool `json:"failed_once,omitempty"`
-	// LeftOut: somebody has taken its files out for good.
-	LeftOut bool `json:"left_out,omitempty"`
-	// Early: its files are aside only until the next ones come. See TooEarly.
-	Early bool `json:"early,omitempty"`
 	// Failures is how often its file was set aside for reasons other than its content. If not 0, it is tried again.
 	Failures int `json:"failures,omitempty"`
 	// Job and JobNumber are those of its job, empty when it had none.
@@ -123,6 +127,8 @@ type Link struct {
 	Fresh   *Fresh `json:"fresh,omitempty"`
 	// Dropped: the model before it was retrained, and it does not continue from that.
 	Dropped bool `json:"dropped,omitempty"`
+
+	oldLinkFlags
 }
 
 // Chain is all links, by ascending numbers. Its methods return the links that change, whole, and
@@ -235,11 +241,12 @@ func (c Chain) Done(hash, checkpoint string, found ...Finding) []Link {
 // they are tried once more as they are. Else one of several may be: halves find it.
 func (c Chain) Failed(why string, files bool) []Link {
 	l := c.Active()
-	l.State, l.Why, l.Failures = Aside, why, 0
-	if !files && !l.Once {
-		l.State, l.Once = Again, true
-	} else if l.Once = false; len(l.Files) > 1 {
-		l.State = Again
+	l.Failures = 0
+	l.Once = !files && !l.Once
+	if l.Once || len(l.Files) > 1 {
+		l.State, l.Why = Again, why
+	} else {
+		l.setAside(Failed, why)
 	}
 	return []Link{*l}
 }
@@ -251,7 +258,9 @@ func (c Chain) Blamed(why, file string) []Link {
 	if len(named) != 1 || len(l.Periods()) == len(l.Files) {
 		return c.Failed(why, true)
 	}
-	l.State, l.Why, l.Files, l.Once, l.Failures = Aside, why, named, false, 0
+	l.setAside(Failed, why)
+	l.Files = named
+	l.Once, l.Failures = false, 0
 	return []Link{*l}
 }
 
@@ -275,7 +284,8 @@ func name(number uint64) string { return fmt.Sprintf("%06d", number) }
 
 // released lets all files go.
 func (l Link) released() Link {
-	l.State, l.Files, l.Why = Aside, nil, ""
+	l.setAside(New, "")
+	l.Files = nil
 	l.Digests, l.Forgotten, l.Revision = nil, 0, nil
 	return l
 }
@@ -283,17 +293,9 @@ func (l Link) released() Link {
 // Cancelled is the link under way after somebody ended its job.
 func (c Chain) Cancelled() []Link {
 	l := c.Active()
-	l.State, l.Why, l.Failures = Aside, "its job was cancelled", 0
+	l.setAside(Failed, "its job was cancelled")
+	l.Failures = 0
 	return []Link{*l}
-}
-
-// Check refuses a link that this version does not understand, and completes one of an earlier release.
-func (l *Link) Check() error {
-	l.LeftOut = l.LeftOut || l.Job == "" && l.Why == "left out" // up to 0.7, only these words said so
-	if l.Number == 0 || !slices.Contains([]string{Training, Trained, Again, Aside}, l.State) {
-		return fmt.Errorf("link %d has the unknown state %q", l.Number, l.State)
-	}
-	return nil
 }
 
 // Unkept returns the links whose models are deleted when the newest keep ones stay. Nobody may go back to them. Models

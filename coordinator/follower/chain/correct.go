@@ -25,7 +25,7 @@ func (c Chain) BackTo(number uint64) ([]Link, error) {
 		case Training:
 			changed = append(changed, l.released())
 		case Trained:
-			l.State, l.Why = Aside, "model "+l.Name()+" was given up"
+			l.setAside(RolledBack, "model "+l.Name()+" was given up")
 			changed = append(changed, l)
 		}
 	}
@@ -35,7 +35,7 @@ func (c Chain) BackTo(number uint64) ([]Link, error) {
 // LeaveOut sets some files aside for good. If a model has one, the chain goes back to the model before, and the other files since
 // then are as new. If that model is not kept, the next retraining goes without them. retrains says that there are retrainings.
 func (c Chain) LeaveOut(retrains bool, files ...File) ([]Link, error) {
-	out := Link{Number: c.next(), State: Aside, Why: "left out", LeftOut: true}
+	out := Link{Number: c.next(), State: Aside, Cause: LeftOut, Why: "left out"}
 	var names []string
 	for _, f := range files {
 		names = append(names, f.Name)
@@ -48,7 +48,7 @@ func (c Chain) LeaveOut(retrains bool, files ...File) ([]Link, error) {
 		if Same(k.file, f) {
 			f.Late, f.Records, f.Digest = k.file.Late, k.file.Records, k.file.Digest
 		}
-		f.HeldBack, f.Short, f.Plausible = "", false, false
+		f.State, f.HeldBack, f.Short = "", "", false
 		out.Files = append(out.Files, f)
 		folded = folded || k.trained() && !slices.ContainsFunc(k.link.Files, func(has File) bool { return has.Name == k.file.Name })
 		switch l := k.link; {
@@ -104,7 +104,9 @@ func (c Chain) Retry(name string) ([]Link, error) {
 		periods := l.Periods()
 		own := byName(periods[slices.IndexFunc(periods, func(p []File) bool { return slices.Contains(p, l.Files[at]) })])
 		for i, f := range l.Files {
-			l.Files[i].Released = f.Released || together || f.HeldBack != "" && own[bare(f.Name)].Name != ""
+			if f.HeldBack != "" && (together || own[bare(f.Name)].Name != "") {
+				l.Files[i].State = Released
+			}
 		}
 		return []Link{*l}, nil
 	}
@@ -115,7 +117,7 @@ func (c Chain) Retry(name string) ([]Link, error) {
 // before files were followed. The gate checks them again.
 func (c Chain) RetryAll() (changed []Link) {
 	for _, l := range c {
-		if l.State == Aside && len(l.Files)+len(l.Digests) > 0 && l.tried() {
+		if l.Cause.In(Early, Failed, RolledBack) && len(l.Files)+len(l.Digests) > 0 {
 			changed = append(changed, l.released())
 		}
 	}

@@ -136,7 +136,7 @@ func (p *Plan) decideFile(f *File, k linkedFile, stale bool) Decision {
 	untouched := state != New && Same(k.file, *f)
 	reviewable := p.Periods && continues && !isServed(*f) && !beyond(*f, p.known.newest)
 	f.Replaces = p.known.replaces(*f)
-	f.Released = untouched && state == Released
+	f.Overruled = untouched && state == Released
 	edited := untouched && state.In(HeldBack, Failed, Early) && k.link.Number <= p.Edited
 
 	switch {
@@ -153,7 +153,7 @@ func (p *Plan) decideFile(f *File, k linkedFile, stale bool) Decision {
 		return decide(Update, "it is new")
 	case !untouched:
 		return p.decideChanged(*f, k, reviewable, stale)
-	case edited, f.Released:
+	case edited, f.Overruled:
 		if reviewable && (k.link.Reviewed || f.Replaces > 0) {
 			return decide(Review, "it is tried again")
 		}
@@ -248,7 +248,7 @@ func (p *Plan) retakeWhatLasts() {
 		if d.Action == Nothing && slices.ContainsFunc(p.Decisions, alike) {
 			d.Action, d.Reason = Update, "it is unusual, as was the same day of the week before, and so counts as ordinary"
 			for i := range d.Files {
-				d.Files[i].Released = true
+				d.Files[i].Overruled = true
 			}
 		}
 	}

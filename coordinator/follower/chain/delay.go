@@ -14,8 +14,8 @@ import (
 // sought. They go with the next ones.
 func (c Chain) TooEarly(why string) []Link {
 	l := c.Active()
-	l.State, l.Why = Aside, why
-	l.Early, l.Once, l.Failures = true, false, 0
+	l.setAside(Early, why)
+	l.Once, l.Failures = false, 0
 	return []Link{*l}
 }
 
@@ -23,7 +23,7 @@ func (c Chain) TooEarly(why string) []Link {
 // the model that the chain began with has them.
 func (c Chain) Barred() (names []string) {
 	for _, l := range c {
-		if l.State != Aside || !l.tried() && !l.LeftOut {
+		if l.State != Aside || l.Cause == Skipped {
 			continue
 		}
 		for _, f := range l.Files {

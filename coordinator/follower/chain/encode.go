@@ -74,6 +74,24 @@ func Decode(record []byte, parts map[string][]byte) (l Link, err error) {
 	return l, l.Check()
 }
 
+// Check completes a link that an earlier release has stored, and refuses one that this version does not understand. Whoever
+// reads a link from JSON must call it.
+func (l *Link) Check() error {
+	l.migrate()
+	if l.Number == 0 || !slices.Contains([]string{Training, Trained, Again, Aside}, l.State) {
+		return fmt.Errorf("link %d has the unknown state %q", l.Number, l.State)
+	}
+	if !l.Cause.In("", New, Early, Failed, RolledBack, LeftOut, Skipped) {
+		return fmt.Errorf("link %d is aside for the unknown cause %q", l.Number, l.Cause)
+	}
+	for _, f := range l.Files {
+		if !f.State.In("", HeldBack, Unusual, Unfinished, Released) {
+			return fmt.Errorf("%s has the unknown state %q", bare(f.Name), f.State)
+		}
+	}
+	return nil
+}
+
 func unpack(record []byte, v any) (err error) {
 	var text io.Reader = bytes.NewReader(record)
 	if bytes.HasPrefix(record, []byte{0x1f, 0x8b}) {

@@ -190,8 +190,3 @@ func (c Chain) Without(removed []Link) Chain {
 		return slices.ContainsFunc(removed, func(gone Link) bool { return gone.Number == l.Number })
 	})
 }
-
-// Folded reports whether the chain lacks the names of some files.
-func (c Chain) Folded() bool {
-	return slices.ContainsFunc(c, func(l Link) bool { return l.Count() > len(l.Files) })
-}

@@ -15,7 +15,7 @@ type Rejection struct {
 	Model string
 	// Matured are files of earlier jobs whose records have waited for late labels, and have failed now. Each is HeldBack.
 	Matured []File
-	// Short and Plausible have the names of the files for which those members of File are set.
+	// Short names the files that may pass with the rest of their period, and Plausible those that are unusual but not damaged.
 	Short, Plausible map[string]bool
 }
 
@@ -51,7 +51,7 @@ func identified(files []File, found []Finding) []File {
 }
 
 // Overruled reports whether the link's files were released, so that the gate cannot stop its model.
-func (l *Link) Overruled() bool { return len(l.Files) > 0 && l.Files[0].Released }
+func (l *Link) Overruled() bool { return len(l.Files) > 0 && l.Files[0].Overruled }
 
 // Rejected is the link under way after the gate has stopped its model. Files that have failed are held back, and the
 // others are as new. If only the model has failed, halves of the files are tried until one period is to blame. Those of
@@ -62,9 +62,8 @@ func (c Chain) Rejected(r Rejection, present []File, found ...Finding) []Link {
 	for _, p := range (&Link{Table: l.Table, Files: identified(l.Files, found)}).Periods() {
 		moved := c.moved(p, present)
 		for _, f := range p {
-			f.HeldBack = r.Files[f.Name]
-			f.Released = false // or it would be taken again at once
-			f.Short, f.Plausible = r.Short[f.Name], r.Plausible[f.Name] || moved
+			f.Short = r.Short[f.Name]
+			f.holdBack(r.Files[f.Name], r.Plausible[f.Name] || moved)
 			if f.HeldBack != "" && f.Dated() == spanOf(p).Dated() { // a repair of the day does not touch the records without a date
 				held = append(held, f)
 			}
@@ -80,7 +79,8 @@ func (c Chain) Rejected(r Rejection, present []File, found ...Finding) []Link {
 			sources = sources.Apply([]Link{k.link.without(namesOf(r.Matured)...)})
 		}
 		f := r.Matured[i]
-		f.Span, f.Plausible = k.file.Span, r.Plausible[f.Name]
+		f.Span = k.file.Span
+		f.holdBack(f.HeldBack, r.Plausible[f.Name])
 		held = append(held, f)
 	}
 	if len(held) == 0 {
@@ -89,11 +89,12 @@ func (c Chain) Rejected(r Rejection, present []File, found ...Finding) []Link {
 		}
 		held = slices.Clone(l.Files)
 		for i := range held {
-			held[i].HeldBack = r.Model
-			held[i].Released = false
+			held[i].holdBack(r.Model, false)
 		}
 	}
-	l.State, l.Why, l.Files, l.Once, l.Failures = Aside, heldBack, held, false, 0
+	l.setAside(Failed, heldBack)
+	l.Files = held
+	l.Once, l.Failures = false, 0
 	if l.CountOf(HeldBack) == 0 {
 		l.Why = unusual
 	}

@@ -103,9 +103,6 @@ func (d Difference) Added() (files []File) {
 // hold returns the links after some files are set aside without a job.
 func (c Chain) hold(l Link) []Link {
 	l.Number, l.State, l.Table = c.next(), Aside, true
-	for i := range l.Files {
-		l.Files[i].Released = false
-	}
 	return append([]Link{l}, c.letGo(l.Files)...)
 }
 
@@ -131,9 +128,9 @@ func (c Chain) Skip(d Difference) []Link {
 	const why = "its records are far older than the model's, and this follower does not retrain"
 	files := d.Added()
 	for i := range files {
-		files[i].HeldBack = why
+		files[i].holdBack(why, true)
 	}
-	return c.hold(Link{Why: why, Files: files})
+	return c.hold(Link{Cause: Skipped, Why: why, Files: files})
 }
 
 // Revise settles a difference, and returns the links that change. The first is the one that counts, and the others only forget
@@ -143,7 +140,7 @@ func (c Chain) Revise(d Difference, found []Finding) []Link {
 		return []Link{c.reviseAside(d, found)}
 	}
 	if broken := d.broken(found); len(broken) > 0 {
-		return append(c.hold(Link{Why: heldBack, Files: broken, Reviewed: true}), c.missing(d, broken)...)
+		return append(c.hold(Link{Cause: Failed, Why: heldBack, Files: broken, Reviewed: true}), c.missing(d, broken)...)
 	}
 	added := d.Added()
 	now := slices.Concat(d.Periods...)
@@ -155,7 +152,7 @@ func (c Chain) Revise(d Difference, found []Finding) []Link {
 	waits := len(found) > 0 && !slices.ContainsFunc(found, func(f Finding) bool { return !f.Waits })
 	for i := range now {
 		now[i].Waits = slices.ContainsFunc(found, func(f Finding) bool { return f.Waits })
-		now[i].Released, now[i].Deleted, now[i].Replaces = false, false, 0
+		now[i].Overruled, now[i].Deleted, now[i].Replaces = false, false, 0
 	}
 	if !waits && (!sameRecords(before, now) || slices.ContainsFunc(before, func(f File) bool { return f.Deleted })) {
 		home = c.revised(home, d.what())
@@ -181,7 +178,8 @@ func (c Chain) reviseAside(d Difference, found []Finding) Link {
 		now = identified(before, nil)
 	}
 	for i := range now {
-		now[i].HeldBack, now[i].Plausible = before[0].HeldBack, before[0].Plausible
+		now[i].State = cmp.Or(now[i].State, before[0].State)
+		now[i].HeldBack = before[0].HeldBack
 	}
 	l := c.current(d.goneAside.link).without(namesOf(before)...)
 	l.Files = append(l.Files, now...)
@@ -216,8 +214,8 @@ func (c Chain) current(l *Link) Link {
 func (d Difference) broken(found []Finding) (held []File) {
 	for p, finding := range found {
 		for _, f := range d.Periods[p] {
-			if added, ok := d.added[bare(f.Name)]; ok && finding.Why != "" && !added.Released {
-				added.HeldBack = finding.Why
+			if added, ok := d.added[bare(f.Name)]; ok && finding.Why != "" && !added.Overruled {
+				added.holdBack(finding.Why, false)
 				if !d.Backfill { // also if only a digest stands for the learned file
 					added.Replaces = max(1, added.Replaces)
 				}

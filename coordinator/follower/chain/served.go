@@ -39,7 +39,7 @@ func withQuiet(all []waiting) []waiting {
 	}
 	all = slices.Concat(merged, quiet, others)
 	for i := range len(merged) + len(quiet) {
-		all[i].Released = others[0].Released
+		all[i].Overruled = others[0].Overruled
 	}
 	return all
 }

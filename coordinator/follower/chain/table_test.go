@@ -43,9 +43,9 @@ func TestOnlyALaterDayFinishesAShortOne(t *testing.T) {
 	var hours []File
 	for hour := range int64(2) {
 		span := job.Span{Oldest: midnight + 3600*hour, Newest: midnight + 3600*hour + 3599}
-		hours = append(hours, File{Name: fmt.Sprint("d=4/", hour), Span: span, HeldBack: "it has few records", Plausible: true, Short: true})
+		hours = append(hours, File{Name: fmt.Sprint("d=4/", hour), Span: span, HeldBack: "it has few records", State: Unfinished, Short: true})
 	}
-	c := append(learnedDays(1, 3), Link{Number: 2, State: Aside, Job: "m", Table: true, Files: hours})
+	c := append(learnedDays(1, 3), Link{Number: 2, State: Aside, Cause: Failed, Job: "m", Table: true, Files: hours})
 	p := c.decide(slices.Concat(days(1, 3), hours), 0)
 	if got := p.Decisions[0].State; got != Unfinished || len(p.With(Hold)) > 0 {
 		t.Errorf("after its second hour the day is %s, and %d files ask for a person", got, len(p.With(Hold)))
@@ -66,9 +66,9 @@ func TestALastingChangeBeginsWithinTheLateness(t *testing.T) {
 func TestALastingChangeOfLateLabelsLiesBeforeTheNewestLearnedDay(t *testing.T) {
 	changed := days(4, 6)
 	for i := range changed {
-		changed[i].HeldBack, changed[i].Plausible = "its rate is halved", true
+		changed[i].holdBack("its rate is halved", true)
 	}
-	c := append(learnedDays(1, 3), Link{Number: 2, State: Aside, Job: "m", Table: true, Files: changed})
+	c := append(learnedDays(1, 3), Link{Number: 2, State: Aside, Cause: Failed, Job: "m", Table: true, Files: changed})
 	c = append(c, Link{Number: 3, State: Trained, Table: true, Files: days(7, 8)})
 	for delay, want := range map[time.Duration]int{0: 0, 48 * time.Hour: 3} {
 		if got := c.decide(days(1, 8), delay).With(Update); len(got) != want {
@@ -118,13 +118,6 @@ func TestALinkOfAnySizeIsStoredInSmallRecords(t *testing.T) {
 	}
 	if _, err := Decode(record, nil); err == nil {
 		t.Error("a link without its parts is accepted")
-	}
-}
-
-func TestAFileThatARelease07HasLeftOutStaysOut(t *testing.T) {
-	l, err := Decode([]byte(`{"number": 2, "state": "aside", "why": "left out", "files": [{"name": "a"}]}`), nil)
-	if err != nil || l.StateOf(l.Files[0]) != LeftOut {
-		t.Errorf("the link is %+v (error: %v)", l, err)
 	}
 }
 

@@ -45,7 +45,7 @@ func (p *Plan) Take() []Link {
 		next.Files, next.Since = part, again.Since
 		rest := again.without(namesOf(part)...)
 		if len(rest.Files) == 0 {
-			rest.State = Aside // of nothing
+			rest.setAside(New, rest.Why)
 		}
 		return []Link{rest, next}
 	}
@@ -62,14 +62,14 @@ func (p *Plan) Take() []Link {
 			break
 		}
 		// Released files are not checked, so they share no job with others.
-		if len(taken) == sourcesMax && taken[w.aside] == nil || len(next.Files) > 0 && next.Files[0].Released != w.Released {
+		if len(taken) == sourcesMax && taken[w.aside] == nil || len(next.Files) > 0 && next.Files[0].Overruled != w.Overruled {
 			break
 		}
 		next.Files = append(next.Files, w.File)
 		if w.Decision.State.In(Unusual, Unfinished) {
 			next.Retook = p.retook
 		}
-		if w.Decision.State == Unusual && w.Released {
+		if w.Decision.State == Unusual && w.Overruled {
 			next.Note = Called(w.Files) + ": " + w.Reason
 		}
 		if served, ok := job.ParseServed(w.Name); ok {

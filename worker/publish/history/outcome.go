@@ -10,7 +10,9 @@ import (
 )
 
 // skipped reports whether a link only says where a chain began. That changes nothing about the days of an earlier chain.
-func skipped(l chain.Link) bool { return l.State == chain.Aside && l.Job == "" && !l.LeftOut }
+func skipped(l chain.Link) bool {
+	return l.State == chain.Aside && l.Job == "" && l.Cause != chain.LeftOut
+}
 
 // outcomes maps the state of a file to the outcome of its day. A day in any other state is waiting.
 var outcomes = map[chain.FileState]report.DayOutcome{
