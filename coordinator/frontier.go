@@ -107,7 +107,7 @@ func (l *leader) tendFrontier(ctx context.Context) {
 					return err
 				}
 				compute := frontier.Divide(m, func(all []frontier.Task) error { return l.share(s, team, all) })
-				f, err := frontier.SearchAhead(j, frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: s.hash}.Scorer(ctx, compute), team.Expect)
+				f, err := frontier.SearchAhead(j, frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: s.hash}.Scorer(ctx, compute), 0, team.Expect)
 				if err == nil {
 					found, err = json.Marshal(f.Brief())
 				}

@@ -154,7 +154,7 @@ func (v *service) push(ctx context.Context, h *hostedGroup, header wire.PushHead
 	}
 	var results []fsm.Result
 	if together {
-		results, _, err = g.Push(ctx, id, chunks)
+		results, err = g.Push(ctx, id, chunks)
 	} else {
 		results, err = g.Propose(ctx, chunks)
 	}

@@ -13,13 +13,9 @@ import (
 // guess is never read, so the frontier does not depend on the guesses, on the workers or on their cores.
 
 // SearchAhead is Search for the budget of a job. Before it has candidates scored, it tells ahead which ones are likely to follow
-// them, the most urgent first. Each call replaces the one before.
-func SearchAhead(j *job.Job, scorer Scorer, ahead func([]Candidate)) (*Frontier, error) {
-	return SearchAheadFor(j, scorer, 0, ahead)
-}
-
-// SearchAheadFor is SearchAhead with the number of SearchFor.
-func SearchAheadFor(j *job.Job, scorer Scorer, number int, ahead func([]Candidate)) (*Frontier, error) {
+// them, the most urgent first. Each call replaces the one before. It also has the point with the given number encoded, if the
+// frontier has one; 0 names none.
+func SearchAhead(j *job.Job, scorer Scorer, number int, ahead func([]Candidate)) (*Frontier, error) {
 	s := newSearch(j.Spec.Budget, scorer)
 	s.ahead = ahead
 	if j.Spec.From == nil { // a warm start mostly keeps its shape, and needs nothing else

@@ -30,7 +30,7 @@ func TestExpectedCandidatesChangeNothingAndSaveRounds(t *testing.T) {
 			ready = append(ready, expected...)
 			return toy(all)
 		}
-		got, err := SearchAhead(j, scorer, func(likely []Candidate) { expected = likely })
+		got, err := SearchAhead(j, scorer, 0, func(likely []Candidate) { expected = likely })
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: the frontier is %+v, want %+v: %v", serving, got, want, err)
 		}
@@ -47,7 +47,7 @@ func TestAWarmStartThatKeepsItsShapeExpectsNothing(t *testing.T) {
 		points[0].Earlier = &Candidate{Method: Supernet, Cuts: "l", Budget: job.AutoBudget, TableLoss: 0.001}
 		return points, err
 	}
-	f, err := SearchAhead(j, scorer, func(likely []Candidate) { t.Errorf("it expects %v", likely) })
+	f, err := SearchAhead(j, scorer, 0, func(likely []Candidate) { t.Errorf("it expects %v", likely) })
 	if err != nil || len(f.Points) != 2 {
 		t.Errorf("the frontier is %+v: %v", f, err)
 	}

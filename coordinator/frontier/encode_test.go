@@ -49,7 +49,7 @@ func TestAWrongPredictionBreaksNoPromise(t *testing.T) {
 		if predicted == 0 {
 			continue
 		}
-		f, err = SearchFor(job.Budget{Serving: c.budget}, misled(c.larger, c.worse, &encodings), predicted)
+		f, err = newSearch(job.Budget{Serving: c.budget}, misled(c.larger, c.worse, &encodings)).run(predicted)
 		if p := f.Points[predicted-1]; err != nil || !p.Encoded || p.Bytes > 1e6 {
 			t.Errorf("%+v: point %d is %+v: %v", c, predicted, p, err)
 		}

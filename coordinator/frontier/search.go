@@ -51,11 +51,8 @@ type search struct {
 }
 
 // Search finds the frontier of a model, and its best point for a budget.
-func Search(budget job.Budget, scorer Scorer) (*Frontier, error) { return SearchFor(budget, scorer, 0) }
-
-// SearchFor is Search that also has the point with a number encoded, if the frontier has one.
-func SearchFor(budget job.Budget, scorer Scorer, number int) (*Frontier, error) {
-	return newSearch(budget, scorer).run(number)
+func Search(budget job.Budget, scorer Scorer) (*Frontier, error) {
+	return newSearch(budget, scorer).run(0)
 }
 
 func newSearch(budget job.Budget, scorer Scorer) *search {

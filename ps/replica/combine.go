@@ -20,14 +20,13 @@ const combineWait = time.Second
 const relayedWait = 5 * time.Second
 
 // Push is Propose for the gradients of some lanes: those of different workers may become
-// one entry of the log. It is for the leader. kept is always false: the memory of the chunks can be used again.
-func (g *Group) Push(ctx context.Context, id wire.PushID, chunks [][]byte) (results []fsm.Result, kept bool, err error) {
+// one entry of the log. It is for the leader. The memory of the chunks can be used again afterwards.
+func (g *Group) Push(ctx context.Context, id wire.PushID, chunks [][]byte) ([]fsm.Result, error) {
 	var to shardLog = g
 	if g.cfg.Replicated != nil {
 		to = timedLog{g, func(proposed time.Time) { g.cfg.Replicated(id, proposed) }}
 	}
-	results, err = g.pushes.push(ctx, to, id, chunks)
-	return results, false, err
+	return g.pushes.push(ctx, to, id, chunks)
 }
 
 // timedLog reports when it was called, once it has proposed something.

@@ -105,7 +105,7 @@ func (c *candidates) search(ctx context.Context, j *job.Job, number int) (*front
 		next.awaited = all
 		return c.crew.do(ctx, next)
 	})
-	return frontier.SearchAheadFor(j, scorer, number, func(likely []frontier.Candidate) { next.likely = likely })
+	return frontier.SearchAhead(j, scorer, number, func(likely []frontier.Candidate) { next.likely = likely })
 }
 
 func noPoint(f *frontier.Frontier, b job.Budget) error {
