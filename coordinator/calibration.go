@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/coordinator/calibration"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -14,6 +15,9 @@ import (
 // A calibration is fitted at every validation and kept with its score, but training is monitored without it. So it
 // changes no weight, and a checkpoint of any validated step has its own. When training has ended, the validation split is
 // scored once more with the calibration, and then the test split.
+
+// awaitsServed reports whether stageScoringServed is still to be done.
+func (p *position) awaitsServed() bool { return p.smoothing != nil && p.smoothing.Kept == nil }
 
 // awaitsLevel reports whether stageFittingLevel is still to be done.
 func (r *run) awaitsLevel() bool {
@@ -27,7 +31,7 @@ func (r *run) levelSplit() string {
 	switch {
 	case fixed && r.rows(splitValid) > 0: // the final stage cannot train through the calibration
 		return splitValid
-	case !fixed && setsLevelAtEnd(r.measured):
+	case !fixed && calibration.SetsLevelAtEnd(r.measured):
 		return job.SplitLearned
 	}
 	return ""
@@ -44,35 +48,9 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 	if !levels && (!r.calibrates() || r.position.stage() != stageValidating) {
 		return nil
 	}
-	j := r.job
-	rate := r.sampledRate()
-	if levels && r.measured.Spec.From != nil {
-		s := cmp.Or(r.position.smoothing, &smoothing{})
-		return func(blocks *eval.Collector, result eval.Result) *proto.Calibration {
-			return s.fit(j, blocks, result, rate)
-		}
-	}
-	// The bias of an update has followed all its records, and a few held-out ones know less than that.
-	tiny := j.Spec.From != nil && r.rows(splitValid) < levelLabels
-	return func(blocks *eval.Collector, result eval.Result) *proto.Calibration {
-		if levels {
-			blocks.KeepSlope()
-		} else if tiny || setsLevelAtEnd(j) {
-			blocks.KeepMean()
-		}
-		if j.Spec.Defaults >= 2 && j.Spec.From != nil && !j.Spec.From.NewLayers {
-			blocks.TrustSlope()
-		}
-		if head := j.Head(); !head.Plain {
-			return calibrationOf(head.Calibrated(blocks, result))
-		}
-		slope, offset, ok := blocks.PlattAtRate(float64(j.Spec.Calibration.Slope), rate)
-		if !ok && !levels {
-			return nil
-		}
-		c := j.Recalibrated(slope, offset)
-		return &proto.Calibration{Slope: c.Slope, Offset: c.Offset}
-	}
+	e := calibration.Evaluation{Job: r.job, Level: levels, Smoothing: r.position.smoothing, ValidRows: int64(r.rows(splitValid)), SampledRate: r.sampledRate()}
+	e.Update = cmp.Or(r.measured, r.job).Spec.From != nil
+	return e.Fit
 }
 
 // sampledRate returns the rate of positives among all new records of an update that validates on a random sample of them. The level
@@ -102,16 +80,7 @@ func (r *run) scoresAt(step uint64) []*proto.Score {
 
 // calibrationAt is what was fitted for the model of a step; nil: nothing.
 func (r *run) calibrationAt(step uint64) *proto.Calibration {
-	return calibrationIn(r.scoresAt(step), step)
-}
-
-func calibrationIn(scores []*proto.Score, step uint64) *proto.Calibration {
-	for _, s := range scores {
-		if c := s.GetCalibration(); c != nil && s.GetVersion() == step {
-			return c
-		}
-	}
-	return nil
+	return calibration.At(r.scoresAt(step), step)
 }
 
 // awaitsScore reports whether an evaluation is about to fit a calibration for the model of a step, or may find it the best.

@@ -137,7 +137,7 @@ func (c *checkpoints) soon(now time.Time, tries int) uint64 {
 	if r.job.Async() {
 		return r.position.lastStep
 	}
-	steps := r.progress.rate(now) / float64(r.job.BatchAt(int64(r.reached())+1)) * leadTime.Seconds()
+	steps := r.progress.Rate(now) / float64(r.job.BatchAt(int64(r.reached())+1)) * leadTime.Seconds()
 	ahead := uint64(math.Ceil(min(steps, 1e9))) + 4
 	return min(r.reached()+ahead<<tries, r.position.lastStep)
 }

@@ -82,7 +82,7 @@ func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
 	}
 	switch r.position.stage() {
 	case stageScoringServed:
-		smoothing := r.position.smoothing.after(*r.evaluation.result())
+		smoothing := r.position.smoothing.After(*r.evaluation.result())
 		return l.move(r, now, func(p *position) { p.smoothing = smoothing }, r.goOn)
 	case stageScoringFile:
 		return l.move(r, now, keep, r.train)
@@ -291,9 +291,9 @@ func (l *leader) move(r *run, now time.Time, changes ...func(p *position)) *writ
 	})
 	return w.and(&write{apply: func() {
 		r.beginPhase()
-		r.progress.restart()
+		r.progress.Restart()
 		if r.located() {
-			r.progress.noteSamples(time.Now(), r.samples(r.step()))
+			r.progress.NoteSamples(time.Now(), r.samples(r.step()))
 		}
 	}})
 }

@@ -202,11 +202,11 @@ func (r *run) noteWorker(n *node, before *proto.NodeReport, now time.Time) {
 		}
 	}
 	r.lanes.Worked(n.name, w.GetBusySeconds(), w.GetComputedLanes())
-	r.progress.noteFields(w.GetFields())
+	r.progress.NoteFields(w.GetFields())
 	if notices := w.GetNotices(); len(notices) > 0 {
-		r.progress.notices = notices
+		r.trainingNotices = notices
 	}
-	if bad := r.progress.noteLanes(now, n.name, w, known, r.job.Spec.Train.Lanes); bad != nil {
+	if bad := r.progress.NoteLanes(now, n.name, w, known, r.job.Spec.Train.Lanes); bad != nil {
 		r.fail(false, "%s: the loss of lane %d at step %d is not a number: the training diverged", n.name, bad.GetLane(), bad.GetStep())
 	}
 }

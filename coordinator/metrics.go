@@ -131,11 +131,11 @@ func (l *leader) observe(now time.Time) {
 		return
 	}
 	if r.located() && !l.settling(r, now) { // the first point must be where the shards were
-		r.progress.noteSamples(now, r.samples(r.step()))
+		r.progress.NoteSamples(now, r.samples(r.step()))
 	}
 	l.metrics.step.WithLabelValues().Set(float64(r.step()))
-	l.metrics.samplesPerSecond.WithLabelValues().Set(r.progress.rate(now))
-	l.metrics.loss.WithLabelValues().Set(r.progress.last)
+	l.metrics.samplesPerSecond.WithLabelValues().Set(r.progress.Rate(now))
+	l.metrics.loss.WithLabelValues().Set(r.progress.Loss())
 	scores := r.position.status.GetScores()
 	for _, s := range scores[max(0, len(scores)-3):] { // of every split the last one is among them
 		for name, value := range s.Metrics() {

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	pb "google.golang.org/protobuf/proto"
 
+	"github.com/fathom-train/fathom/coordinator/calibration"
 	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
@@ -112,8 +113,8 @@ type position struct {
 	pinned []uint64
 	// marks are checksums of the records of the final stage: see job.Data.Learned.
 	marks []string
-	// smoothing is nil unless the job smooths its level: see level.go.
-	smoothing *smoothing
+	// smoothing is nil unless the job smooths its level: see package calibration.
+	smoothing *calibration.Smoothing
 	// resumes: the job has yet to look for a checkpoint of its own; see checkpoint_resume.go.
 	resumes bool
 	// placed says that an earlier generation has had groups, to which the model of the job before has given way.
@@ -131,27 +132,27 @@ type position struct {
 }
 
 type positionRecord struct {
-	Status      json.RawMessage `json:"status"` // protojson
-	Split       string          `json:"split,omitempty"`
-	LastStep    uint64          `json:"last_step"`
-	Factor      float32         `json:"learning_rate_factor"`
-	Digest      string          `json:"data_digest,omitempty"`
-	ReadBy      string          `json:"read_by,omitempty"`
-	EnteredNano int64           `json:"entered_unix_nano"`
-	Stage       string          `json:"stage,omitempty"`
-	Start       uint64          `json:"start,omitempty"`
-	Generation  uint64          `json:"generation,omitempty"`
-	Origin      *origin         `json:"origin,omitempty"`
-	Then        *target         `json:"then,omitempty"`
-	Pinned      []uint64        `json:"pinned,omitempty"`
-	Marks       []string        `json:"marks,omitempty"`
-	Smoothing   *smoothing      `json:"smoothing,omitempty"`
-	Resumes     bool            `json:"resumes,omitempty"`
-	Placed      bool            `json:"placed,omitempty"`
-	Restarts    uint64          `json:"restarts,omitempty"`
-	Turn        uint64          `json:"turn,omitempty"`
-	Kept        string          `json:"kept,omitempty"`
-	Searches    string          `json:"searches,omitempty"`
+	Status      json.RawMessage        `json:"status"` // protojson
+	Split       string                 `json:"split,omitempty"`
+	LastStep    uint64                 `json:"last_step"`
+	Factor      float32                `json:"learning_rate_factor"`
+	Digest      string                 `json:"data_digest,omitempty"`
+	ReadBy      string                 `json:"read_by,omitempty"`
+	EnteredNano int64                  `json:"entered_unix_nano"`
+	Stage       string                 `json:"stage,omitempty"`
+	Start       uint64                 `json:"start,omitempty"`
+	Generation  uint64                 `json:"generation,omitempty"`
+	Origin      *origin                `json:"origin,omitempty"`
+	Then        *target                `json:"then,omitempty"`
+	Pinned      []uint64               `json:"pinned,omitempty"`
+	Marks       []string               `json:"marks,omitempty"`
+	Smoothing   *calibration.Smoothing `json:"smoothing,omitempty"`
+	Resumes     bool                   `json:"resumes,omitempty"`
+	Placed      bool                   `json:"placed,omitempty"`
+	Restarts    uint64                 `json:"restarts,omitempty"`
+	Turn        uint64                 `json:"turn,omitempty"`
+	Kept        string                 `json:"kept,omitempty"`
+	Searches    string                 `json:"searches,omitempty"`
 
 	CPU map[string]float64 `json:"cpu_seconds,omitempty"`
 }

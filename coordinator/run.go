@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/compute/supernet/strategy"
+	"github.com/fathom-train/fathom/coordinator/calibration"
+	"github.com/fathom-train/fathom/coordinator/internal/progress"
 	"github.com/fathom-train/fathom/coordinator/task"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
@@ -45,7 +47,9 @@ type run struct {
 	// evaluation is under way in the phases EVALUATING, SURVEYING and SEARCHING; nil in
 	// every other.
 	evaluation *evaluation
-	progress   progress
+	progress   progress.Meter
+	// trainingNotices are what a worker has noticed about the data in training.
+	trainingNotices []*proto.Notice
 	// fault is what ends the job as failed; nil: none.
 	fault    *fault
 	outage   outage
@@ -150,7 +154,7 @@ func (r *run) setStage() error {
 		if r.measured = full; full.Spec.Data.Events != nil {
 			weights, _ := blendOf(r.position.status.GetRecommender()) // it was checked when it came
 			r.measured = full.WithBlend(weights)
-		} else if c := calibrationIn(r.position.stageScores(), r.position.start); c != nil {
+		} else if c := calibration.At(r.position.stageScores(), r.position.start); c != nil {
 			r.measured = full.WithCalibration(c.Of)
 		}
 		r.job = r.position.finalJob(r.measured)

@@ -17,7 +17,7 @@ const (
 	// stageStarting has the data read and the tables formed. A job returns to it whenever its tables are formed anew.
 	stageStarting stage = "starting"
 
-	// stageScoringServed scores the training records of a follower's update with the model that it continues: see level.go.
+	// stageScoringServed scores the training records of a follower's update with the model that it continues: see package calibration.
 	stageScoringServed stage = "scoringServed"
 
 	// The loop of training. With spec.search, the supernet and then the winner go through it.

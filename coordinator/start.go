@@ -10,6 +10,7 @@ import (
 
 	pb "google.golang.org/protobuf/proto"
 
+	"github.com/fathom-train/fathom/coordinator/calibration"
 	"github.com/fathom-train/fathom/coordinator/placement"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
@@ -206,7 +207,7 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 			p.status.Fields = p.withMissingBefore(fields)
 		}
 		if r.submitted.Follows && p.then == nil { // else it has begun already
-			p.smoothing = smoothingOf(stage, agreed)
+			p.smoothing = calibration.SmoothingOf(stage, agreed)
 		}
 		p.status.Parts = agreed.GetParts()
 		p.status.Steps = p.start + uint64(p.sequence(stage).Steps())

@@ -27,7 +27,7 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 		s.EarliestEnd = r.earliestEnd()
 		if r.phase() == proto.Phase_PHASE_TRAINING {
 			s.TrainSeconds += seconds(now.Sub(time.Unix(0, r.position.enteredNano)))
-			if rate := r.progress.rate(now); rate > 0 {
+			if rate := r.progress.Rate(now); rate > 0 {
 				s.SamplesPerSecond = rate // else the average so far
 			}
 			s.EtaSeconds = 0
@@ -87,9 +87,9 @@ func (l *leader) note(r *run, p *position, now time.Time) {
 // what remains when training is over.
 func (l *leader) measure(r *run, s *proto.JobStatus, now time.Time) {
 	s.Step, s.FirstStep = max(s.GetStep(), r.step()), r.position.start
-	r.progress.measured(s.GetFields())
-	s.Notices = r.progress.noticed(s.GetNotices())
-	s.Loss = r.progress.last
+	r.progress.AddTo(s.GetFields())
+	s.Notices = r.withNotices(s.GetNotices())
+	s.Loss = r.progress.Loss()
 	if s.GetLoss() == 0 {
 		s.Loss = r.position.status.GetLoss()
 	}
@@ -351,5 +351,15 @@ func (l *leader) nodeStatuses(now time.Time) []*proto.NodeStatus {
 	slices.SortFunc(all, func(a, b *proto.NodeStatus) int {
 		return cmp.Or(strings.Compare(a.GetRole(), b.GetRole()), strings.Compare(a.GetNode(), b.GetNode()))
 	})
+	return all
+}
+
+// withNotices returns the notices of a status with those of the training added, once each.
+func (r *run) withNotices(all []*proto.Notice) []*proto.Notice {
+	for _, n := range bounded(r.trainingNotices) {
+		if !slices.ContainsFunc(all, func(o *proto.Notice) bool { return o.GetText() == n.GetText() }) {
+			all = append(slices.Clip(all), n)
+		}
+	}
 	return all
 }

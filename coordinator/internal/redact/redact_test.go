@@ -1,4 +1,4 @@
-package coordinator
+package redact
 
 import (
 	"encoding/json"
@@ -12,7 +12,7 @@ func TestEveryTextOfAnAnswerIsCut(t *testing.T) {
 	const message = `a.csv:7: the label "jane" is no number`
 	s := &proto.JobStatus{Error: message, Spec: []byte(`{"kind": "job"}`), Notices: []*proto.Notice{{Text: message}},
 		Publication: &proto.Publication{HeldBack: []string{message}}, Scores: []*proto.Score{{Values: map[string]float64{"auc": 0.5}}}}
-	cutTexts(s.ProtoReflect())
+	Message(s.ProtoReflect())
 	history := cutJSON([]any{map[string]any{"why": message, "records": json.Number("3")}})
 	for answer, places := range map[any]int{s: 3, &history: 1} {
 		text, err := json.Marshal(answer)

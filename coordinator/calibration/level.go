@@ -1,4 +1,4 @@
-package coordinator
+package calibration
 
 import (
 	"cmp"
@@ -12,7 +12,7 @@ import (
 
 // The level is the mean prediction, which the offset of the calibration sets. An update that holds out a random sample of its records
 // leaves it alone in its validations, because the chance of that sample would decide it. It sets the level once, after the final
-// stage, by smoothing.wanted.
+// stage, by Smoothing.wanted.
 //
 // Much of what a model misses on one day is that day's chance, such as its weather. So a follower's update first scores its
 // records with the model that it continues, and keeps a part of that error. Over many updates that is exponential smoothing of the
@@ -27,32 +27,30 @@ const (
 	levelLabels = 40
 )
 
-// smoothing is part of the position of an update that smooths its level. It is replaced as a whole. The zero value keeps nothing.
-type smoothing struct {
-	// Days is how long its records span.
+// Smoothing says how much of the earlier model's error in the level an update keeps. It is stored with the job, and replaced as a
+// whole. The zero value keeps nothing.
+type Smoothing struct {
+	// Days is the time that the update's records span.
 	Days float64 `json:"days"`
-	// Kept is by how much the mean prediction of each output is to exceed the mean label. It is nil until stageScoringServed is done.
+	// Kept is by how much the mean prediction of each output is to exceed the mean label. It is nil until the earlier model has been scored.
 	Kept []float64 `json:"kept,omitempty"`
 }
 
-// setsLevelAtEnd reports whether a job is an update that sets its level after the final stage, and not by its validations.
-func setsLevelAtEnd(j *job.Job) bool {
+// SetsLevelAtEnd reports whether a job is an update that sets its level after the final stage, and not by its validations.
+func SetsLevelAtEnd(j *job.Job) bool {
 	h := j.Spec.Data.Holdout
 	return j.Spec.From != nil && j.Spec.Calibration.Method == job.CalibrationPlatt && len(j.FinalSplits()) > 0 && h.Random() && h.Validates()
 }
 
-// smoothingOf returns nil unless a follower's job is an update with times that fits its level on its training records.
-func smoothingOf(j *job.Job, data *proto.DataReport) *smoothing {
+// SmoothingOf returns nil unless a follower's job is an update with times that fits its level on its training records.
+func SmoothingOf(j *job.Job, data *proto.DataReport) *Smoothing {
 	d := &j.Spec.Data
-	if !setsLevelAtEnd(j) || j.Spec.Defaults < 2 || j.Spec.From.NewLayers || data.GetNewestUnix() == 0 || len(d.FixedColumns()) > 0 || d.Retrieval() != nil {
+	if !SetsLevelAtEnd(j) || j.Spec.Defaults < 2 || j.Spec.From.NewLayers || data.GetNewestUnix() == 0 || len(d.FixedColumns()) > 0 || d.Retrieval() != nil {
 		return nil
 	}
 	// An hour counts as a day, because the next one resembles it as much.
-	return &smoothing{Days: max(1, float64(data.GetNewestUnix()-data.GetOldestUnix())/(24*60*60))}
+	return &Smoothing{Days: max(1, float64(data.GetNewestUnix()-data.GetOldestUnix())/(24*60*60))}
 }
-
-// awaitsServed reports whether stageScoringServed is still to be done.
-func (p *position) awaitsServed() bool { return p.smoothing != nil && p.smoothing.Kept == nil }
 
 // outputsOf returns the result of each output.
 func outputsOf(r eval.Result) []eval.Result {
@@ -62,8 +60,8 @@ func outputsOf(r eval.Result) []eval.Result {
 	return r.Parts
 }
 
-// after returns the smoothing with what it keeps of the earlier model's errors.
-func (s smoothing) after(served eval.Result) *smoothing {
+// After returns the smoothing with what it keeps of the earlier model's errors. served are that model's scores on the new records.
+func (s Smoothing) After(served eval.Result) *Smoothing {
 	for _, r := range outputsOf(served) {
 		s.Kept = append(s.Kept, (r.MeanScore-r.MeanLabel)*kernel.Pow(dayKeeps, s.Days))
 	}
@@ -72,7 +70,7 @@ func (s smoothing) after(served eval.Result) *smoothing {
 
 // wanted returns the mean prediction that the learned records of an output are to get. With few labels it stays near the one that
 // training has left, which follows the rate slowly but without a bias.
-func (s smoothing) wanted(output int, learned eval.Result) float64 {
+func (s Smoothing) wanted(output int, learned eval.Result) float64 {
 	labels := float64(learned.Samples)
 	if learned.Type == "" || learned.Type == model.Binary {
 		labels = float64(labels * min(learned.MeanLabel, 1-learned.MeanLabel))
@@ -85,8 +83,8 @@ func (s smoothing) wanted(output int, learned eval.Result) float64 {
 	return learned.MeanScore + off*labels/(labels+levelLabels)
 }
 
-// fit returns the calibration with which the learned records get the wanted level. rate is that of sampledRate.
-func (s smoothing) fit(j *job.Job, blocks *eval.Collector, learned eval.Result, rate float64) *proto.Calibration {
+// fit returns the calibration with which the learned records get the wanted level. rate is Evaluation.SampledRate.
+func (s Smoothing) fit(j *job.Job, blocks *eval.Collector, learned eval.Result, rate float64) *proto.Calibration {
 	blocks.KeepSlope()
 	head := j.Head()
 	if head.Plain {
@@ -103,13 +101,5 @@ func (s smoothing) fit(j *job.Job, blocks *eval.Collector, learned eval.Result, 
 		r.Samples = head.TellingSamples(k, r.Samples)
 		means = append(means, s.wanted(k, r))
 	}
-	return calibrationOf(head.Levelled(blocks, learned, means))
-}
-
-func calibrationOf(tasks []model.Task) *proto.Calibration {
-	c := &proto.Calibration{}
-	for _, t := range tasks {
-		c.Tasks = append(c.Tasks, &proto.Calibration{Slope: t.Slope, Offset: t.Offset})
-	}
-	return c
+	return ofTasks(head.Levelled(blocks, learned, means))
 }
