@@ -56,7 +56,7 @@ var owners = map[string][]string{
 // pure lists the packages whose results may depend on their arguments alone:
 // they open no file or connection and read no clock. A name that ends in / means
 // the whole folder.
-var pure = []string{"shard", "compute/", "ps/wire", "ps/table", "ps/fsm", "proto/job", "coordinator/task", "coordinator/placement", "coordinator/monitor", "coordinator/follower/chain", "proto/job/cost", "compute/supernet/strategy", "deploy/plan", "deploy/kube/manifest"}
+var pure = []string{"shard", "compute/", "ps/wire", "ps/table", "ps/fsm", "proto/job", "coordinator/task", "coordinator/placement", "coordinator/monitor", "coordinator/calibration", "coordinator/follower/chain", "proto/job/cost", "compute/supernet/strategy", "deploy/plan", "deploy/kube/manifest"}
 
 // impureImports must not be imported by a pure package.
 var impureImports = []string{
