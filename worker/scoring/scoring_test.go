@@ -177,7 +177,7 @@ func TestWhatAProgramLinks(t *testing.T) {
 		"nocloud": `aws|Azure|cloud\.google\.com|os/signal`,
 	} {
 		packages := string(must(exec.Command("go", "list", "-deps", "-tags="+tags).Output()))
-		if found := regexp.MustCompile(".*("+unwanted+").*").FindAllString(packages, 5); found != nil || !strings.Contains(packages, "worker/trainer") {
+		if found := regexp.MustCompile(".*("+unwanted+").*").FindAllString(packages, 5); found != nil || !strings.Contains(packages, "worker/network") {
 			t.Errorf("with the tags %q, it links %v", tags, found)
 		}
 	}

@@ -225,7 +225,7 @@ func (s *scoring) finish(_ int, c *piece) error {
 	return nil
 }
 
-// measureRanks measures a retrieval model on the records of each block that Trainer.Evaluate takes.
+// measureRanks measures a retrieval model on the records of each block that Trainer.EvaluateBlocks takes.
 func (s *scoring) measureRanks(ctx context.Context) error {
 	for lo, block := s.first, 0; lo < s.end; lo, block = lo+job.EvaluationBlockRows, block+1 {
 		hi := min(lo+job.EvaluationBlockRows, s.end)
