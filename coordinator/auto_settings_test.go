@@ -33,7 +33,7 @@ func TestWhatAJobLeavesOpenFollowsFromTheRows(t *testing.T) {
 		ctl := c.control("c0")
 		open := openJob(t, t.TempDir())
 		got := await(t, ctl, submit(t, ctl, open.JSON()), inPhase(proto.Phase_PHASE_DONE))
-		want := open.ForData(simTrainRows, 0.25)
+		want := open.Resolve(job.Facts{Records: simTrainRows, Positives: 0.25})
 		if string(got.GetSpec()) != string(want.JSON()) || got.GetSpecDigest() != want.Digest() || got.GetEpochs() != uint64(want.Spec.Train.Epochs) ||
 			got.GetSteps() != uint64(want.Steps(simTrainRows)) {
 			t.Errorf("trained with %s, %d epochs, %d steps; want %s", got.GetSpec(), got.GetEpochs(), got.GetSteps(), want.JSON())

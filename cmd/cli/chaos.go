@@ -138,7 +138,7 @@ func trainFor(ctx context.Context, a *app.App, j *job.Job, dir string, f *chaosF
 	if err != nil {
 		return nil, nil, err
 	}
-	if j.Spec.Checkpoint.Dir == "" && j.Spec.Defaults >= 2 { // those defaults keep the best epoch in a checkpoint
+	if j.Spec.Checkpoint.Dir == "" && j.FollowsRules() { // those defaults keep the best epoch in a checkpoint
 		j = new(*j)
 		j.Spec.Checkpoint.Dir = filepath.Join(dir, train.CheckpointsDir)
 	}

@@ -153,9 +153,6 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 					return fault.Input(err)
 				}
 			}
-			if notice := j.Coupled(given); notice != "" {
-				a.Warnf("%s: %s", j.Metadata.Name, notice)
-			}
 			if jobfile.OneServer(j, given) && f.verbose {
 				tellRun(a, &f, "%s: one parameter server, because copies on the same disk protect nothing; --replicas 3 makes three", j.Metadata.Name)
 			}

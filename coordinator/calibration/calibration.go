@@ -40,7 +40,7 @@ func (e Evaluation) Fit(blocks *eval.Collector, result eval.Result) *proto.Calib
 	} else if tiny || SetsLevelAtEnd(j) {
 		blocks.KeepMean()
 	}
-	if j.Spec.Defaults >= 2 && j.Spec.From != nil && !j.Spec.From.NewLayers {
+	if j.FollowsRules() && j.Spec.From != nil && !j.Spec.From.NewLayers {
 		blocks.TrustSlope()
 	}
 	if head := j.Head(); !head.Plain {

@@ -45,7 +45,7 @@ func SetsLevelAtEnd(j *job.Job) bool {
 // SmoothingOf returns nil unless a follower's job is an update with times that fits its level on its training records.
 func SmoothingOf(j *job.Job, data *proto.DataReport) *Smoothing {
 	d := &j.Spec.Data
-	if !SetsLevelAtEnd(j) || j.Spec.Defaults < 2 || j.Spec.From.NewLayers || data.GetNewestUnix() == 0 || len(d.FixedColumns()) > 0 || d.Retrieval() != nil {
+	if !SetsLevelAtEnd(j) || !j.FollowsRules() || j.Spec.From.NewLayers || data.GetNewestUnix() == 0 || len(d.FixedColumns()) > 0 || d.Retrieval() != nil {
 		return nil
 	}
 	// An hour counts as a day, because the next one resembles it as much.

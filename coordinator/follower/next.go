@@ -15,7 +15,7 @@ func (f *follower) readJob() (err error) {
 	if f.job, err = f.source.Job(); err != nil {
 		return err
 	}
-	if spec := f.job.Spec; spec.Updates == nil && spec.Defaults >= 2 && spec.Data.Events == nil {
+	if spec := f.job.Spec; spec.Updates == nil && f.job.FollowsRules() && spec.Data.Events == nil {
 		f.steady, err = f.nextJob(job.ForUpdate, job.Input{Steady: true})
 	}
 	return err

@@ -35,7 +35,7 @@ func Judge(j *job.Job, splits []*proto.SplitInfo, scores []*proto.Score) Verdict
 	t := &j.Spec.Train
 	trueOdds := TrueOdds(j, splits)
 	v := judge(t, trueOdds, scores)
-	if j.Spec.Defaults >= 2 { // min_delta says when to stop, and is no reason to throw a better model away
+	if j.FollowsRules() { // min_delta says when to stop, and is no reason to throw a better model away
 		exact := *t
 		exact.Monitor.MinDelta = min(t.Monitor.MinDelta, 1e-9)
 		v.Best = judge(&exact, trueOdds, scores).Best

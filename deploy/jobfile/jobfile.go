@@ -59,17 +59,6 @@ func CheckLocations(d *job.Data) error {
 	return nil
 }
 
-// ClusterNotices tell what a job loses when it is sent to a cluster. placed says that the cluster will give it a place for checkpoints.
-func ClusterNotices(j *job.Job, given job.Given, placed bool) (all []string) {
-	if notice := j.Coupled(given); notice != "" {
-		all = append(all, notice)
-	}
-	if j.LosesBest() && !placed {
-		all = append(all, "without spec.checkpoint.dir, restore_best is off: the job ends with its last model, and fathom run with the best. Set it to get the same model, unless the coordinator has --checkpoint-dir")
-	}
-	return all
-}
-
 // ResolveFollowed completes the request that starts a follower, and returns its job. here says that the cluster is
 // local, and so gets the default number of servers of fathom run.
 func ResolveFollowed(what *proto.FollowJob, here bool) (_ *job.Job, err error) {

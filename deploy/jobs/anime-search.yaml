@@ -1,11 +1,10 @@
 # A search for each field's embedding dimension, rows and precision, within 1 % of the size of
-# the full embeddings. The data are those of anime-deepfm.yaml. See docs/older-settings.md.
+# the full embeddings. The data are those of anime-deepfm.yaml. See docs/search-methods.md.
 #   fathom run deploy/jobs/anime-search.yaml --set spec.data.root=DIR --compare
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: anime-search}
 spec:
-  defaults: 2
   data:
     root: .
     format: csv

@@ -6,7 +6,6 @@ kind: TrainingJob
 metadata:
   name: beauty-din
 spec:
-  defaults: 2
   data:
     root: .
     format: parquet

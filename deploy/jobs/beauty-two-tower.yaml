@@ -6,7 +6,6 @@ kind: TrainingJob
 metadata:
   name: beauty-two-tower
 spec:
-  defaults: 2
   data:
     root: .
     format: parquet

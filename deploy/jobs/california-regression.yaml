@@ -6,7 +6,6 @@ kind: TrainingJob
 metadata:
   name: california-regression
 spec:
-  defaults: 2
   data:
     root: .
     format: parquet

@@ -4,7 +4,6 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: criteo-shaped}
 spec:
-  defaults: 2
   data:
     format: synthetic
     synthetic: {train_rows: 2000000, valid_rows: 50000, test_rows: 200000, numeric: 13, categorical: 26, vocabulary: 1000000, seed: 1}

@@ -7,7 +7,6 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: criteo-terabyte}
 spec:
-  defaults: 2
   data:
     format: parquet
     root: s3://clicks/criteo

@@ -6,7 +6,6 @@ kind: TrainingJob
 metadata:
   name: custom-network
 spec:
-  defaults: 2
   data:
     format: synthetic
     synthetic: {train_rows: 100000, valid_rows: 20000, test_rows: 20000, numeric: 2, categorical: 6, vocabulary: 2000, seed: 1}

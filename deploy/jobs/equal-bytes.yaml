@@ -4,7 +4,6 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: equal-bytes}
 spec:
-  defaults: 2
   data:
     format: synthetic
     synthetic: {train_rows: 400000, valid_rows: 100000, test_rows: 200000, numeric: 4, categorical: 12, vocabulary: 50000, seed: 7}

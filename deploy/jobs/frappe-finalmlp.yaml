@@ -10,7 +10,7 @@ kind: TrainingJob
 metadata:
   name: frappe-finalmlp
 spec:
-  defaults: 1  # so that nothing is added to the published recipe; new jobs should have 2
+  defaults: none  # so that nothing is added to the recipe
   data:
     root: .
     format: csv

@@ -1,6 +1,6 @@
 # A dimension search for DeepFM on Frappe. It trains a supernet with 64 dimensions, chooses each
 # field's dimension and rows within a fifth of the memory, and retrains that model.
-# docs/older-settings.md explains the search, and e2e/measure/README.md says where to get the data.
+# docs/search-methods.md explains the search, and e2e/measure/README.md says where to get the data.
 #   fathom run deploy/jobs/frappe-search.yaml --set spec.data.root=DIR
 # For a baseline with one dimension for all fields, add
 #   --set spec.search=null --set 'spec.embedding={tables: per_field, width: 12}'
@@ -14,7 +14,6 @@ kind: TrainingJob
 metadata:
   name: frappe-search
 spec:
-  defaults: 2
   data:
     root: .
     format: csv

@@ -6,7 +6,6 @@ kind: TrainingJob
 metadata:
   name: kuairand-esmm
 spec:
-  defaults: 2
   data:
     root: .
     format: parquet

@@ -6,7 +6,6 @@ kind: TrainingJob
 metadata:
   name: kuairand-mmoe
 spec:
-  defaults: 2
   data:
     root: .
     format: parquet

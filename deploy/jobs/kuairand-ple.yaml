@@ -6,7 +6,6 @@ kind: TrainingJob
 metadata:
   name: kuairand-ple
 spec:
-  defaults: 2
   data:
     root: .
     format: parquet

@@ -5,7 +5,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: large-batch-lamb}
 spec:
-  defaults: 1  # so that nothing is added to the published recipe; new jobs should have 2
+  defaults: none  # so that nothing is added to the recipe
   data:
     format: synthetic
     synthetic: {train_rows: 2000000, valid_rows: 200000, test_rows: 200000, numeric: 4, categorical: 12, vocabulary: 5000, seed: 5}

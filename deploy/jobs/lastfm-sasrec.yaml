@@ -6,7 +6,6 @@ kind: TrainingJob
 metadata:
   name: lastfm-sasrec
 spec:
-  defaults: 2
   data:
     root: .
     format: parquet

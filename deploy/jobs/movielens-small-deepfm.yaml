@@ -6,7 +6,6 @@ kind: TrainingJob
 metadata:
   name: movielens-small-deepfm
 spec:
-  defaults: 2
   data:
     root: .
     format: csv

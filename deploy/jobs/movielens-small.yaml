@@ -7,7 +7,6 @@ kind: TrainingJob
 metadata:
   name: movielens-small
 spec:
-  defaults: 2
   data:
     root: .
     format: csv

@@ -6,7 +6,6 @@ kind: TrainingJob
 metadata:
   name: quickstart
 spec:
-  defaults: 2
   data:
     format: synthetic
     synthetic:

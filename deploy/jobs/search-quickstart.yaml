@@ -10,7 +10,6 @@ kind: TrainingJob
 metadata:
   name: search-quickstart
 spec:
-  defaults: 2
   data:
     format: synthetic
     synthetic:

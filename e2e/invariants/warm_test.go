@@ -63,7 +63,7 @@ func TestWarmStartKeepsEveryScore(t *testing.T) {
 func idleDay(t *testing.T, j *drawn.Job) []string {
 	sets := []string{"spec.train.epochs=1", "spec.calibration.method=none", "spec.train.bias_learning_rate=0",
 		"spec.train.optimizer.learning_rate=1e-30", "spec.data.train=[" + drawn.TestFile + "]"}
-	if j.Parsed.Spec.Defaults > 1 { // where no rate follows another
+	if j.Parsed.FollowsRules() { // where no rate follows another
 		sets = append(sets, "spec.train.dense_optimizer.learning_rate=1e-30")
 	}
 	plan, err := j.Parsed.Embedding()

@@ -65,7 +65,7 @@ def batches(sh: Shell) -> Iterator[Result]:
     files = DataSet("clicks-50m", drawn(generated.clicks, records, 200_000, 1_000_000), suffix="parquet").prepare(sh.places)
     data = {"format": "parquet", "fields": [{"name": f"c{i}"} for i in range(6)]} | {split: [str(file)] for split, file in files.items()}
     job = {"apiVersion": "fathom.dev/v1alpha1", "kind": "TrainingJob", "metadata": {"name": "batches"}}
-    spec = {"defaults": 2, "data": data, "model": {"embedding_dim": 8, "hidden": [32]}, "cluster": {"workers": 1, "ps": 1, "shards": 1}}
+    spec = {"data": data, "model": {"embedding_dim": 8, "hidden": [32]}, "cluster": {"workers": 1, "ps": 1, "shards": 1}}
     (sh.work / "job.yaml").write_text(json.dumps(job | {"spec": spec | {"train": {"monitor": {"per_epoch": validations}}}}))
     for name, settings in {
         "small": "batch_size=4096 lanes=4 batch_doublings=0 pipeline_depth=1 transfer=f32",

@@ -28,7 +28,6 @@ JOB = """apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: large}
 spec:
-  defaults: 2
   embedding: {min_count: 1}
   train: {epochs: 1, restore_best: false, monitor: {per_epoch: 1}}
   data:

@@ -9,8 +9,8 @@ import (
 func TestAnAbsentColumnAndItsCrossesRestInAnUpdate(t *testing.T) {
 	const fields = "spec.data.fields=[{name: a}, {name: b}, {name: ab, cross: [a, b], statistic: target}]"
 	facts := Facts{Records: 10_000, Positives: 0.3, Empty: []string{"b"}}
-	first := mustParse(t, "f", bare, newest, fields).Resolve(facts)
-	file := mustParse(t, "f", bare, newest, fields, withPlace, "spec.from.model=m", "spec.train.final_stage={}")
+	first := mustParse(t, "f", bare, fields).Resolve(facts)
+	file := mustParse(t, "f", bare, fields, withPlace, "spec.from.model=m", "spec.train.final_stage={}")
 	update := func(before *Job, f Facts) *Job {
 		next, err := file.GoOn(before, 1000, strings.Repeat("0", 32))
 		if err != nil {

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/compute/random"
 )
 
 // How long to train, in which batches and at which rates depends on how many rows there
@@ -20,7 +23,6 @@ const (
 	autoRestoreBest  = "train.restore_best"
 	autoBiasInit     = "train.bias_init"
 	autoBiasRate     = "train.bias_learning_rate"
-	autoBoost        = "train.new_row_boost"
 	autoFrequent     = "train.frequent_share"
 	autoFixedNorm    = "model.fixed_batch_norm"
 	autoHidden       = "model.hidden"
@@ -31,6 +33,19 @@ const (
 	autoLinearRate   = "train.linear_rate_factor"
 	autoState        = "train.state_precision"
 	autoMinDelta     = "train.monitor.min_delta"
+	autoMetric       = "train.monitor.metric"
+	autoPerEpoch     = "train.monitor.per_epoch"
+	autoStopping     = "train.early_stopping"
+	autoPlateau      = "train.plateau"
+	autoAverage      = "train.average_weights"
+	autoPeriod       = rowOptimizer + ".average_steps"
+	autoCalibration  = "calibration.method"
+	autoLinearDecay  = "train.linear_weight_decay"
+	autoDepth        = "train.pipeline_depth"
+	autoTransfer     = "train.transfer"
+	autoDropout      = "model.dropout"
+	// autoBatchNorm has no rule. It is open so that a warm start inherits it.
+	autoBatchNorm = "model.batch_norm"
 	// autoEmbeddingDim is open where a field begins with vectors (WithVectors).
 	autoEmbeddingDim = "model.embedding_dim"
 	// autoTables is open where the job goes on from a model, whose layout it then has.
@@ -46,49 +61,75 @@ const (
 	autoLookAhead = ".look_ahead"
 	autoBeta1     = ".beta1"
 	autoVersion   = ".version"
+	autoWarmup    = ".warmup_steps"
+	autoBeta2     = ".beta2"
+	autoEpsilon   = ".epsilon"
 )
 
-// byRows lists them.
-func byRows() []string {
-	return []string{autoLanes, autoBatchSize, autoEpochs, autoSearchEpochs, autoRestoreBest, autoBiasInit, autoBiasRate, autoFixedNorm,
-		autoBoost, autoFrequent, rowOptimizer + autoBeta1,
-		rowOptimizer + autoRate, rowOptimizer + autoSteps, rowOptimizer + autoDecay, rowOptimizer + autoEveryRow,
-		denseOptimizer + autoRate, denseOptimizer + autoSteps, autoShuffle, autoAverage, autoPeriod, autoLinearDecay}
-}
-
-// autoSettings lists all that Spec.Auto may name. Those that are not by the rows have
-// their values at once, and are named because they go with the others: a job that goes on
-// from a checkpoint has all of them from there (Like).
-func autoSettings() []string {
-	all := append(byRows(), autoStopping, autoPlateau, autoMetric, autoCalibration, autoBatchNorm, autoHidden, autoEmbeddingDim, autoTables, autoShards)
-	for _, o := range []string{rowOptimizer, denseOptimizer} {
-		all = append(all, o+".trust_floor", o+".trust_max", o+".schedule", o+".coupled")
-	}
-	for _, rule := range recipe {
-		all = append(all, rule.path)
-	}
-	return all
+// mayBeOpen reports whether Spec.Auto may name a setting.
+func mayBeOpen(path string) bool {
+	others := []string{autoShards, autoTables, autoEmbeddingDim, autoBatchNorm}
+	return hasRule(path) || slices.Contains(others, path) || slices.Contains(onceOpen, path)
 }
 
 // assumedRows stands for the rows of files until they are counted. What is worked out
 // from it is good for checking and sizing only.
 const assumedRows = 1_000_000
 
-// opener notes in Spec.Auto what the text of a job does not give.
-type opener struct {
-	job *Job
-	// given reports whether a path below spec is there.
-	given func(path string) bool
-}
-
-// open notes the settings that are not given, and reports whether the first is one of them.
-func (o opener) open(paths ...string) bool {
-	for _, path := range paths {
-		if auto := &o.job.Spec.Auto; !o.given(path) && !slices.Contains(*auto, path) {
-			*auto = append(*auto, path)
+// leaveOpen lists in Spec.Auto what the job leaves to the rules, to pretrained vectors or to the model of a warm start.
+// given reports whether the job's text has a path below spec. The plain defaults are not filled in yet.
+func (j *Job) leaveOpen(given func(path string) bool) {
+	s := &j.Spec
+	setDefault(&s.Defaults, DefaultsByRules)
+	var paths []string
+	if j.FollowsRules() {
+		paths = s.prepareForRules(given)
+	} else {
+		paths = s.prepareWithoutRules()
+	}
+	for _, path := range append(paths, autoShards, autoTables, autoEmbeddingDim, autoBatchNorm) {
+		if !given(path) && !slices.Contains(s.Auto, path) {
+			s.Auto = append(s.Auto, path)
 		}
 	}
-	return !o.given(paths[0])
+}
+
+// prepareForRules fills in the defaults that the rules build on, and returns the settings that have a rule in this job.
+func (s *Spec) prepareForRules(given func(path string) bool) (paths []string) {
+	s.Data.openTransforms()
+	scale := float32(0.01)
+	if s.Data.Retrieval() != nil {
+		scale = 0.05
+		setDefault(&s.Train.Optimizer.Name, optim.Adam) // before WithDefaults fills in the settings of another
+	}
+	setDefault(&s.Train.EmbeddingInit.Kind, random.Normal)
+	if !given("train.embedding_init.scale") {
+		s.Train.EmbeddingInit.Scale = scale
+	}
+	setDefault(&s.Train.DenseOptimizer, &optim.Config{}) // so that it takes only the name of the other optimizer
+	for _, rule := range recipe {
+		if valueAt(reflect.ValueOf(s), rule.path).IsValid() && (rule.path != autoSettled || s.From != nil) { // only warm starts have it
+			paths = append(paths, rule.path)
+		}
+	}
+	return paths
+}
+
+// prepareWithoutRules turns stale gradients off for a job with defaults: none. It returns the settings that such a job
+// still leaves open: how the work is divided, and the shape that a warm start inherits.
+func (s *Spec) prepareWithoutRules() []string {
+	if s.Train.Mode != ModeAsync {
+		setDefault(&s.Train.PipelineDepth, new(0))
+	}
+	setDefault(&s.Train.Optimizer.Version, optim.NewestVersion)
+	if dense := s.Train.DenseOptimizer; dense != nil {
+		setDefault(&dense.Version, s.Train.Optimizer.Version)
+	}
+	paths := []string{autoLanes, autoShuffle}
+	if s.From != nil {
+		paths = append(paths, autoHidden)
+	}
+	return paths
 }
 
 // guess returns the job with values for what is open, by the rows that synthetic data tell
@@ -118,7 +159,7 @@ func round(x float64) float32 {
 // auto checks the settings that are said to be worked out.
 func (c *checker) auto(j *Job) {
 	for i, path := range j.Spec.Auto {
-		if !slices.Contains(autoSettings(), path) || !valueAt(reflect.ValueOf(&j.Spec), path).IsValid() {
+		if !mayBeOpen(path) || !valueAt(reflect.ValueOf(&j.Spec), path).IsValid() {
 			c.fault(at("spec.auto", i), "%q is not worked out from the rows; fathom fills in this list, leave it out", short(path))
 		}
 	}
@@ -127,7 +168,7 @@ func (c *checker) auto(j *Job) {
 // Like returns the job with what it leaves open as another job has it.
 func (j *Job) Like(of *Job) *Job {
 	s := j.apart()
-	s.Spec.Auto = slices.DeleteFunc(slices.Clone(j.Spec.Auto), func(path string) bool { return !slices.Contains(of.Spec.Auto, path) })
+	s.Spec.Auto = slices.DeleteFunc(slices.Clone(of.Spec.Auto), func(path string) bool { return !slices.Contains(j.Spec.Auto, path) })
 	for _, path := range j.Spec.Auto {
 		to, from := valueAt(reflect.ValueOf(&s.Spec), path), valueAt(reflect.ValueOf(&of.Spec), path)
 		if to.IsValid() && from.IsValid() {
@@ -137,19 +178,11 @@ func (j *Job) Like(of *Job) *Job {
 	if s.Spec.From != nil && of.Spec.From != nil {
 		s.Spec.From = new(*s.Spec.From)
 		setDefault(&s.Spec.From.Records, of.Spec.From.Records)
-		if slices.Contains(j.Spec.Auto, autoLanes) {
-			s.Spec.From.Lanes = of.Spec.From.Lanes
-		}
 	}
 	if e := &s.Spec.Embedding; len(j.Spec.Auto) > 0 && (len(of.Spec.Auto) == 0 || e.Sketches == nil) {
 		e.Sketches = of.Spec.Embedding.Sketches
 	}
-	// Parsing the file of a job that an earlier release has begun must not make it another job.
-	if d, was := &s.Spec.Data, of.Spec.Data; d.Rules == d.defaultRules() && was.Rules >= RulesNormal && was.Rules < d.Rules {
-		if d.Rules = was.Rules; d.Quotes == QuotesAuto {
-			d.Quotes = was.Quotes
-		}
-	}
+	s.likeEarlierRelease(of, j.Spec.Auto)
 	setDefault(&s.Spec.Data.Identity.Chosen, of.Spec.Data.Identity.Chosen)
 	if e, was := s.Spec.Data.Events, of.Spec.Data.Events; e != nil && was != nil {
 		setDefault(&e.Digest, was.Digest)
@@ -180,7 +213,7 @@ func SameModel(a, b *Job) bool {
 // rule in only one of them must not pass for the result of that rule.
 func aligned(a, b *Job) (_, _ *Job) {
 	unsettled := func(j *Job) bool {
-		return j.hasRecipe() && len(j.Spec.Auto) > 0 && (j.Spec.From == nil || j.Spec.From.StateHash == "")
+		return j.FollowsRules() && len(j.Spec.Auto) > 0 && (j.Spec.From == nil || j.Spec.From.StateHash == "")
 	}
 	if unsettled(a) && unsettled(b) {
 		for _, path := range slices.Concat(a.Spec.Auto, b.Spec.Auto) {
@@ -191,14 +224,6 @@ func aligned(a, b *Job) (_, _ *Job) {
 	}
 	a = a.Like(b)
 	return a, b.Like(a)
-}
-
-// predates reports whether the job was read by a release that did not have the rule for a setting yet. It keeps what that
-// release did, and its file is the same job as before.
-func (j *Job) predates(path string) bool {
-	value := valueAt(reflect.ValueOf(&j.Spec), path)
-	added := strings.HasSuffix(path, autoVersion) || path == autoLinearRate || path == autoState || path == autoSettled || path == autoSample
-	return added && !slices.Contains(j.Spec.Auto, path) && value.IsValid() && value.IsZero()
 }
 
 // apart returns a copy of the job that shares no memory with it that the settings of

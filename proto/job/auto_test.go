@@ -2,6 +2,7 @@ package job
 
 import (
 	"bytes"
+	"errors"
 	"reflect"
 	"slices"
 	"strings"
@@ -30,7 +31,11 @@ func TestEverySettingThatIsLeftOpenIsAField(t *testing.T) {
 	j := mustParse(t, "f", searchJob)
 	j.Spec.Train.FinalStage = &FinalStage{}
 	j.Spec.Data.Events = &Events{}
-	for _, path := range autoSettings() {
+	paths := slices.Clone(onceOpen)
+	for _, rule := range recipe {
+		paths = append(paths, rule.path)
+	}
+	for _, path := range paths {
 		if v := valueAt(reflect.ValueOf(&j.Spec), path); !v.IsValid() || !v.CanSet() {
 			t.Errorf("%s leads nowhere", path)
 		}
@@ -86,38 +91,56 @@ func TestSettingsAreTheSameWheneverTheyAreWorkedOut(t *testing.T) {
 
 // What a job names is what it trains with, to the last bit.
 func TestWhatIsGivenIsNotWorkedOut(t *testing.T) {
-	for _, c := range []struct {
-		sets []string
-		want func(t *Train) bool
-	}{
-		{[]string{"spec.train.batch_size=300"}, func(t *Train) bool { return t.BatchSize == 300 }},
-		{[]string{"spec.train.epochs=7"}, func(t *Train) bool {
-			return t.Epochs == 7 && t.EarlyStopping == nil && t.Plateau == nil && !t.RestoreBest
-		}},
-		{[]string{"spec.train.restore_best=false"}, func(t *Train) bool { return !t.RestoreBest }},
-		{[]string{"spec.train.early_stopping.patience=9"}, func(t *Train) bool { return t.EarlyStopping.Patience == 9 }},
-		{[]string{"spec.train.optimizer={learning_rate: 0.02}"}, func(t *Train) bool {
-			want := optim.Config{LearningRate: 0.02}.WithDefaults()
-			return t.Optimizer == want && *t.DenseOptimizer == want
-		}},
-		{[]string{"spec.train.optimizer={name: adam}"}, func(t *Train) bool {
-			return t.Optimizer == optim.Config{Name: "adam"}.WithDefaults() && t.DenseOptimizer.Name == "adam"
-		}},
-		{[]string{"spec.train.optimizer={trust_floor: 0, weight_decay: 0, schedule: constant}"}, func(t *Train) bool {
+	for set, want := range map[string]func(t *Train) bool{
+		"batch_size=300":            func(t *Train) bool { return t.BatchSize == 300 },
+		"epochs=7":                  func(t *Train) bool { return t.Epochs == 7 },
+		"restore_best=false":        func(t *Train) bool { return !t.RestoreBest },
+		"early_stopping.patience=9": func(t *Train) bool { return t.EarlyStopping.Patience == 9 },
+		"optimizer={trust_floor: 0, weight_decay: 0, schedule: constant}": func(t *Train) bool {
 			o := t.Optimizer
-			return o.TrustFloor == 0 && o.TrustMax == 0 && o.WeightDecay == 0 && !o.EveryRow && o.Schedule == "constant" && o.DecaySteps == 0
-		}},
-		{[]string{"spec.train.dense_optimizer={name: adam, learning_rate: 0.5}"}, func(t *Train) bool {
+			return o.TrustFloor == 0 && o.WeightDecay == 0 && o.Schedule == "constant" && o.DecaySteps == 0
+		},
+		"dense_optimizer={name: adam, learning_rate: 0.5}": func(t *Train) bool {
 			return t.DenseOptimizer.LearningRate == 0.5 && t.Optimizer.Name == "lamb" && t.Optimizer.TrustFloor == 1
-		}},
+		},
 	} {
-		j := mustParse(t, "f", bare, append(c.sets, withPlace)...).ForRows(50_000)
-		if !c.want(&j.Spec.Train) {
-			t.Errorf("%v gives %+v, %+v", c.sets, j.Spec.Train, j.Spec.Train.DenseOptimizer)
+		j := mustParse(t, "f", bare, "spec.train."+set, withPlace).ForRows(50_000)
+		if !want(&j.Spec.Train) {
+			t.Errorf("%v gives %+v, %+v", set, j.Spec.Train, j.Spec.Train.DenseOptimizer)
 		}
 	}
-	if j := mustParse(t, "f", bare, "spec.model={name: dnn, batch_norm: false}"); j.Spec.Model.BatchNorm {
-		t.Error("batch_norm: false normalises")
+}
+
+func TestAJobGetsTheRulesWithoutNamingThem(t *testing.T) {
+	if plain, named := mustParse(t, "f", bare), mustParse(t, "f", bare, "spec.defaults=2"); !bytes.Equal(plain.JSON(), named.JSON()) {
+		t.Errorf("without the line:\n%s\nwith it:\n%s", plain.JSON(), named.JSON())
+	}
+	for value, want := range map[string]string{"1": "write `defaults: none`", "0": "write `defaults: none`", "3": "expected none or 2", "-1": "expected none or 2", "off": "expected none or 2"} {
+		_, err := Parse("f", []byte(bare+"  defaults: "+value+"\n"), nil)
+		faults, ok := errors.AsType[*Faults](err)
+		if !ok || len(faults.List) != 1 || faults.List[0].Line != 10 || !strings.Contains(err.Error(), want) {
+			t.Errorf("defaults: %s gives %v, want one error with %q", value, err, want)
+		}
+	}
+}
+
+func TestNoDefaultsAddNothingToTheTraining(t *testing.T) {
+	j := mustParse(t, "f", bare, withPlace, "spec.defaults=none", "spec.model={name: deepfm, hidden: [8]}", "spec.data.fields[2]={name: price, type: numeric}",
+		"spec.train={epochs: 3, batch_size: 512, optimizer: {name: adam, learning_rate: 0.002}}")
+	adam := optim.Config{Name: "adam", Version: 2, LearningRate: 0.002, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-8, Schedule: "constant"}
+	want := Train{Epochs: 3, BatchSize: 512, Lanes: 4, Mode: ModeSync, PipelineDepth: new(0), Compute: "f32", PositiveWeight: 1, ScaleRule: ScaleNone,
+		Monitor: Monitor{Metric: MetricAUC, PerEpoch: 1, MinDelta: 1e-6}, Optimizer: adam, DenseOptimizer: &adam, EmbeddingInit: j.Spec.Train.EmbeddingInit}
+	for _, records := range []int64{100, 3_000_000} {
+		s := j.Resolve(Facts{Records: records, Positives: 0.1}).Spec
+		if diff := cmp.Diff(want, s.Train); diff != "" {
+			t.Errorf("%d records (-want +got):\n%s", records, diff)
+		}
+		if m := s.Model; m.Dropout != 0 || m.BatchNorm || m.FMScale != 0 || m.FMFields != nil || s.Embedding.MinCount != 0 || s.Calibration.Method != "" || s.Data.Fields[2].Transform != "none" {
+			t.Errorf("%d records: %+v", records, s)
+		}
+	}
+	if back, err := FromJSON(j.JSON()); err != nil || back.Spec.Defaults != DefaultsNone || back.Digest() != j.Digest() {
+		t.Errorf("it is stored as %s: %v", j.JSON(), err)
 	}
 }
 
@@ -165,8 +188,8 @@ func TestExplainTellsWhatFollowsFromTheRows(t *testing.T) {
 		t.Fatal(err)
 	}
 	for rows, want := range map[int64][]string{
-		0:       {"# default for 1,000,000 records; another one when they are counted", "--train-rows N", "until the records are counted"},
-		200_000: {"batch_size: 2048 # default for 200,000 records", "# restore_best: true once checkpoints have a place"},
+		0:       {"# ~ train.batch_size: ", "--train-rows N", "until the records are counted"},
+		200_000: {"batch_size: 2048 # default for 200,000 records"},
 	} {
 		var b bytes.Buffer
 		if err := j.Explain(&b, given, rows); err != nil {

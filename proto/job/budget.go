@@ -147,15 +147,6 @@ func (j *Job) budgetDefaults() {
 	}
 }
 
-// openBudget lets the values without a row share one for each field, where a training budget evicts rows.
-func (o opener) openBudget() {
-	s := &o.job.Spec
-	perValue := cmp.Or(s.Embedding.Method, embedding.Rows) == embedding.Rows && len(s.Embedding.Fields) == 0
-	if s.Budget.TrainingBytes() > 0 && s.Search == nil && s.From == nil && perValue && !o.given("embedding.min_count") {
-		s.Embedding.MinCount = 2
-	}
-}
-
 // keepBudgets takes over the budgets of the earlier model that the job leaves out, with what belongs to them.
 func (j *Job) keepBudgets(before *Job) {
 	s, was := &j.Spec, &before.Spec

@@ -17,7 +17,7 @@ func TestImpossibleBudgetsAreRefusedBeforeTraining(t *testing.T) {
 		"spec.budget.training=10%":                                                             "a size of at least",
 		"spec.budget.training=1MB;spec.model.embedding_dim=256":                                "a size of at least",
 		"spec.budget.training=1GB;spec.cluster.shards=300":                                     "at most 256 shards",
-		"spec.train={state_precision: int8, optimizer: {every_row: true}}":                     "every_row",
+		"spec.train={state_precision: int8, optimizer: {every_row: true, version: 1}}":         "every_row",
 		"spec.budget.training=1GB;spec.data.fields[0].vectors={file: v.parquet, frozen: true}": "frozen",
 	} {
 		if _, err := budgeted(strings.Split(sets, ";")...); err == nil || !strings.Contains(err.Error(), want) {

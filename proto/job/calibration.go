@@ -66,30 +66,6 @@ const (
 	biasKick = 0.05
 )
 
-// ForData is ForRows for a training split whose share of positives is known, too; a negative one is not.
-func (j *Job) ForData(rows int64, positives float64) *Job {
-	if j.hasRecipe() {
-		return j.Resolve(Facts{Records: rows, Positives: positives})
-	}
-	if positives < 0 {
-		return j.forRows(rows, 0.5)
-	}
-	s := j.forRows(rows, min(positives, 1-positives))
-	t := &s.Spec.Train
-	odds := s.odds(rows, positives)
-	if slices.Contains(j.Spec.Auto, autoBiasRate) && s.Spec.From != nil && !s.Async() && !s.Spec.Data.absoluteWeights() {
-		before := 1.0 // the steepest that the loss can be
-		if t.BiasInit != nil {
-			before = float64(kernel.Exp(*t.BiasInit))
-		}
-		t.BiasLearningRate = s.biasRate(rows, odds, before, biasGains)
-	}
-	if slices.Contains(j.Spec.Auto, autoBiasInit) {
-		t.BiasInit = logOf(odds)
-	}
-	return s
-}
-
 // absoluteWeights reports whether the scale of the weights is that of the gradients.
 func (d *Data) absoluteWeights() bool { return d.Weight != "" && d.Rules < RulesRecords }
 

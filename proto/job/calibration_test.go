@@ -15,7 +15,7 @@ spec: {data: {format: csv, train: [a.csv], fields: [{name: a}, {name: b}]}, trai
 		if err != nil {
 			t.Fatal(err)
 		}
-		j := open.ForData(1_000_000, 0.01)
+		j := open.Resolve(Facts{Records: 1_000_000, Positives: 0.01})
 		net, err := j.Network()
 		if err != nil {
 			t.Fatal(err)

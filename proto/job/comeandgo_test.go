@@ -10,6 +10,7 @@ const comeAndGoJob = `apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: ids}
 spec:
+  defaults: none
   data:
     format: csv
     train: [a.csv]

@@ -195,6 +195,15 @@ func (d *decoder) decodeScalar(n *yaml.Node, v reflect.Value, path string) {
 		}
 		tag = n.ShortTag()
 	}
+	if defaults, ok := v.Addr().Interface().(*Defaults); ok {
+		if n.Value == noneText {
+			*defaults = DefaultsNone
+		} else if tag != "!!int" || n.Decode(defaults) != nil || *defaults < 0 || *defaults > DefaultsByRules {
+			*defaults = DefaultsByRules
+			wrong("none or 2")
+		}
+		return
+	}
 	switch v.Kind() {
 	case reflect.String:
 		// On the command line quotes are the shell's, so there a number is a string too.

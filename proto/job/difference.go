@@ -53,7 +53,7 @@ type fields struct {
 func leaves(j *Job) fields {
 	f := fields{values: map[string]string{}}
 	whole := j.WithDefaults()
-	setDefault(&whole.Spec.Defaults, 1)
+	whole.Spec.Defaults = whole.Spec.Defaults.inDigest()
 	walkValues(reflect.ValueOf(whole), "", func(path string, v reflect.Value) {
 		t := v.Type()
 		if t.Kind() == reflect.Struct || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Struct {

@@ -48,9 +48,7 @@ func (j *Job) Digest() string {
 	counted := j.WithDefaults() // it copies the sections that are changed here
 	counted.clearUncounted()
 	spec := counted.Spec
-	if !j.hasRecipe() {
-		spec.Defaults = 0
-	}
+	spec.Defaults = spec.Defaults.inDigest()
 	for i, f := range spec.Data.Fields {
 		if f.Vectors != nil && f.Vectors.Digest != "" {
 			spec.Data.Fields[i].Vectors = &Vectors{Frozen: f.Vectors.Frozen, Width: f.Vectors.Width, Digest: f.Vectors.Digest}

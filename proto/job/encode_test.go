@@ -5,21 +5,7 @@ import "testing"
 // Checkpoints and etcd store a job's digest, which is taken over JSON text. Release 0.9 gave this job the digest below, with
 // Go 1.26. Do not change it.
 func TestDigestOfOddNumbersAndText(t *testing.T) {
-	const text = `
-apiVersion: fathom.dev/v1alpha1
-kind: TrainingJob
-metadata: {name: odd}
-spec:
-  data:
-    format: csv
-    train: [a.csv]
-    missing: ["\u2028\u2029\x7f\b", "\ufffd", "e\u1add\u0301 \U0001FAE9"]
-    fields:
-      - {name: "<a>&b"}
-      - {name: c}
-      - {name: x, type: numeric, transform: quantile, edges: [-1e21, -0.0, 1e-7, 0.000001, 0.1, 16777217, 1e20, 1e21, 3.4e38]}
-`
-	j, err := Parse("job.yaml", []byte(text), nil)
+	j, err := FromJSON(readStored(t, "odd.json"))
 	if err != nil {
 		t.Fatal(err)
 	}

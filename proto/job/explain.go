@@ -61,30 +61,6 @@ type marks struct {
 	ruled, pending []string
 }
 
-// marked returns the job as it is explained for a training split of so many rows: with
-// what follows from them, or, when they are not known, with guesses that are marked.
-func (j *Job) marked(given Given, trainRows int64) (*Job, marks) {
-	m := marks{given: given, rows: "default for " + group(trainRows) + " records"}
-	if j.hasRecipe() {
-		return j.markedByRecipe(m, trainRows)
-	}
-	for _, path := range byRows() {
-		if slices.Contains(j.Spec.Auto, path) {
-			m.byRows = append(m.byRows, path)
-		}
-	}
-	if trainRows <= 0 {
-		m.rows = "default for " + group(assumedRows) + " records; another one when they are counted"
-		return j, m
-	}
-	s := j.ForRows(trainRows)
-	s.Spec.Auto = slices.DeleteFunc(slices.Clone(j.Spec.Auto), func(path string) bool {
-		// fathom run has a place for checkpoints, and the bias depends on the labels.
-		return !(path == autoRestoreBest && !s.Spec.Train.RestoreBest || path == autoBiasInit || path == autoBiasRate && s.Spec.From != nil)
-	})
-	return s, m
-}
-
 // of is the mark of the value at a path that was not given.
 func (m marks) of(path string) string {
 	if m.open(path) {
@@ -177,9 +153,6 @@ func (j *Job) summary(w io.Writer, size Size, idle []string) error {
 	}
 	for _, warning := range idle {
 		fmt.Fprintln(w, "# warning: "+warning)
-	}
-	if !j.hasRecipe() && slices.Contains(j.Spec.Auto, autoRestoreBest) {
-		fmt.Fprintln(w, "# restore_best: true once checkpoints have a place, which fathom run gives them")
 	}
 	if len(j.Spec.Auto) > 0 {
 		fmt.Fprintf(w, "# digest: %s until the records are counted, then that of the job with all values\n", j.Digest())
@@ -305,8 +278,8 @@ func plainNode(v reflect.Value) *yaml.Node {
 			n.Style = yaml.DoubleQuotedStyle
 		}
 	default:
-		// Numbers and booleans: JSON's shortest form is YAML too.
-		n.Kind, n.Value = yaml.ScalarNode, string(encode(v.Interface()))
+		// Numbers, booleans and Defaults: JSON's shortest form is YAML too.
+		n.Kind, n.Value = yaml.ScalarNode, strings.Trim(string(encode(v.Interface())), `"`)
 	}
 	return &n
 }

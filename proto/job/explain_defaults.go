@@ -9,9 +9,10 @@ import (
 	"strings"
 )
 
-// markedByRecipe is marked for the defaults of version 2. What is not certain yet stays out of the printed job, so that
-// it trains the same model as the original.
-func (j *Job) markedByRecipe(m marks, records int64) (*Job, marks) {
+// marked returns the job with its defaults for a number of training records, which is 0 if it is unknown. What is not certain
+// yet stays out of the printed job, so that it trains the same model as the original.
+func (j *Job) marked(given Given, records int64) (*Job, marks) {
+	m := marks{given: given, rows: "default for " + group(records) + " records"}
 	m.ruled, m.byRows = j.Spec.Auto, j.Spec.Auto
 	uncertain := []string{autoSample, autoMinDelta, autoFMFields, autoFMScale, rowOptimizer + autoDecay, autoBiasRate, autoBiasInit}
 	unknown := records <= 0 || j.Spec.From != nil || j.Spec.Data.InTime() || j.Spec.Data.VectorsOpen()
@@ -28,7 +29,7 @@ func (j *Job) markedByRecipe(m marks, records int64) (*Job, marks) {
 // leavesOut reports whether the printed job lacks a setting. An empty one is needed if it overrides a rule.
 func (m marks) leavesOut(path string, empty bool) bool {
 	below := strings.TrimPrefix(path, "spec.")
-	overrides := m.pending != nil && m.given[path] && slices.ContainsFunc(recipe, func(r defaultRule) bool { return r.path == below })
+	overrides := m.pending != nil && m.given[path] && hasRule(below)
 	return slices.Contains(m.pending, below) || empty && !overrides
 }
 

@@ -108,7 +108,7 @@ func TestExplainMarksWhatWasNotGiven(t *testing.T) {
 func TestMemoryPerServer(t *testing.T) {
 	// A row of FM has 1+4 weights with two slots each; 4 shards of 3 replicas on
 	// 3 servers make every server hold all of them.
-	j := mustParse(t, "f", small)
+	j := mustParse(t, "f", small, "spec.train.pipeline_depth=1")
 	m, err := j.MemoryPerServer([]int64{1000})
 	if err != nil {
 		t.Fatal(err)

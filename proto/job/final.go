@@ -18,7 +18,7 @@ const (
 	autoFinalRate   = "train.final_stage.learning_rate_factor"
 )
 
-// finalDefaults gives the stage the values of a job without the recipe. In an event log it is another name for final_epochs.
+// finalDefaults gives the stage its plain defaults. In an event log it is another name for final_epochs.
 func (j *Job) finalDefaults() {
 	t := &j.Spec.Train
 	if t.FinalStage == nil {
@@ -124,9 +124,9 @@ func (j *Job) InFinalStage(step uint64, records int64, positives float64) *Job {
 		o.Schedule, o.DecaySteps, o.DecayRate, o.LeastRate = optim.Linear, steps+1, 0, 0
 	}
 	if t.Optimizer.HasMoments() { // the rows of the held-out records must not drift on with the momentum of others
-		t.Optimizer.Beta1 = autoWarmBeta1
+		t.Optimizer.Beta1 = warmBeta1
 	}
-	usual := s.hasRecipe() && t.Optimizer.Name == optim.LAMB && t.ScaleRule == ScaleNone && !s.Async() && s.Spec.Data.Retrieval() == nil
+	usual := s.FollowsRules() && t.Optimizer.Name == optim.LAMB && t.ScaleRule == ScaleNone && !s.Async() && s.Spec.Data.Retrieval() == nil
 	if usual && s.Spec.Data.timed() { // the newest records bring new ids, as the next day does
 		t.Optimizer.Epsilon = max(t.Optimizer.Epsilon, s.warmEpsilon(positives))
 		setDefault(&t.LinearRateFactor, warmLinearRate)

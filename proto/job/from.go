@@ -24,8 +24,7 @@ type From struct {
 	// ZeroRows says that new rows start at zero, which is what their values were scored with while
 	// they had none. Filled in like the hash.
 	ZeroRows bool `json:"zero_rows,omitempty"`
-	// Lanes bounds the default number of lanes: the most that the earlier models were trained with, if those
-	// were more than a small job's. Filled in like the hash.
+	// Lanes has no effect. Jobs of earlier releases have it in their digests.
 	Lanes int `json:"lanes,omitempty"`
 	// SearchRows and SearchSteps are those of the model whose search a job with a budget keeps. Filled in like the hash.
 	SearchRows  uint64 `json:"search_rows,omitempty"`
@@ -107,13 +106,11 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	}
 	next.keepCalibration(before)
 	if slices.Contains(j.Spec.Auto, autoBiasInit) {
-		next.Spec.Train.BiasInit = before.Spec.Train.BiasInit // tells ForData the base rate before
-		if j.hasRecipe() {
-			from.LogOdds = before.Spec.Train.BiasInit
-		}
+		next.Spec.Train.BiasInit = before.Spec.Train.BiasInit
+		from.LogOdds = before.Spec.Train.BiasInit
 	}
 	next.keepBudgets(before)
-	next.keepSizes(before)
+	next.keepShards(before)
 	next.keepOrder(before)
 	next.keepForms(before)
 	next.Spec.Data.keepTransforms(&before.Spec.Data)
@@ -219,7 +216,7 @@ func (j *Job) keepNetwork(before *Job) {
 	if len(was.FMFields) > 0 && len(kept) < 2 { // no pair is left
 		return
 	}
-	if j.inherits(autoFMFields) || !j.hasRecipe() && len(m.FMFields) == 0 {
+	if j.inherits(autoFMFields) || !j.FollowsRules() && len(m.FMFields) == 0 {
 		m.FMFields = kept
 	}
 	if j.inherits(autoFMScale) || m.FMScale == 0 {

@@ -52,7 +52,7 @@ func TestChangesAreNamed(t *testing.T) {
 		{"", "spec.embedding.tables=per_field", "field user maps its values to other rows"},
 		{"", "spec.embedding.width=4", "field user had 10 dimensions and has 4"},
 		{"", "spec.embedding.precision=int4", "field user had precision f32 and has int4"},
-		{"spec.embedding.min_count=3", "spec.embedding.min_count=null", "field user has lost its out-of-vocabulary row"},
+		{"spec.embedding.min_count=3", "spec.embedding.min_count=1", "field user has lost its out-of-vocabulary row"},
 		{"spec.embedding.expire_steps=500", "spec.embedding.expire_steps=5", "field user had expire_steps 500 and has 5"},
 		{"", "spec.data.label=bought", "spec.data.label was label and is bought"},
 		{"", "spec.train.positive_weight=4", "spec.train.positive_weight was 1 and is 4"},
@@ -111,7 +111,11 @@ func TestAScheduleThatHasEndedIsNotContinued(t *testing.T) {
 		"{name: adam, schedule: linear, decay_steps: 700}":                 false,
 		"{name: adam}": false,
 	} {
-		_, _, err := continued(t, []string{"spec.train.optimizer=" + optimizer}, "spec.from.schedule=continue")
+		sets := []string{"spec.train.optimizer=" + optimizer}
+		if strings.Contains(optimizer, "adam") {
+			sets = append(sets, "spec.defaults=none")
+		}
+		_, _, err := continued(t, sets, "spec.from.schedule=continue")
 		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "learning rate of 0") {
 			t.Errorf("%s: error %v", optimizer, err)
 		}
@@ -124,7 +128,7 @@ func TestTimeOrderHasTheDefaultsOfAnyWarmStart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return next.OverParts(parts).ForRows(100_000).Spec.Train
+		return next.Resolve(Facts{Records: 100_000, Positives: -1, Parts: parts}).Spec.Train
 	}
 	plain, one, several := settled(0), settled(1, "spec.data.order=time"), settled(2, "spec.data.order=time")
 	if one.BatchSize != plain.BatchSize || one.Optimizer != plain.Optimizer || *one.DenseOptimizer != *plain.DenseOptimizer || one.NewRowBoost != plain.NewRowBoost {

@@ -77,15 +77,15 @@ spec:
 	}
 	day = day.ForRows(5_000)
 	was, is := first.Spec.Train, day.Spec.Train
-	if is.Epochs != 1 || is.RestoreBest || is.Optimizer.WeightDecay != 0 || is.Optimizer.EveryRow || is.Optimizer.LearningRate > was.Optimizer.LearningRate/5 {
+	if is.Optimizer.WeightDecay != 0 || is.Optimizer.EveryRow || is.Optimizer.LearningRate > was.Optimizer.LearningRate/5 {
 		t.Errorf("a day is trained by %+v", is)
 	}
 	other, err := mustParse(t, "job.yaml", text, "spec.from={model: /m}", "spec.model.name=dcnv2").GoOn(first, 70, strings.Repeat("ab", 16))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if other = other.ForRows(5_000); other.Spec.Train.DenseOptimizer.LearningRate != was.DenseOptimizer.LearningRate || other.Spec.Train.Optimizer != is.Optimizer {
-		t.Errorf("layers that are new learn with %+v, rows with %+v", other.Spec.Train.DenseOptimizer, other.Spec.Train.Optimizer)
+	if added := other.ForRows(5_000).Spec.Train.DenseOptimizer; added.LearningRate < 2*is.DenseOptimizer.LearningRate {
+		t.Errorf("layers that are new learn with %+v, and trained ones with %+v", added, is.DenseOptimizer)
 	}
 	rated, err := mustParse(t, "job.yaml", text, "spec.from={model: /m}", "spec.train.optimizer.learning_rate=0.001").GoOn(first, 70, strings.Repeat("ab", 16))
 	if err != nil {

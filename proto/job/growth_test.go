@@ -65,7 +65,7 @@ func TestAGrowingBatchKeepsTheOrderAndTheValidations(t *testing.T) {
 
 func TestWhatAGrowingBatchExcludes(t *testing.T) {
 	for set, want := range map[string]string{"mode=async": "mode async", "average_weights=true": "average_weights", "batch_size=16": "would have 2 records", "batch_doubling_steps=0": "is required"} {
-		_, err := Parse("f", []byte(bare), []string{newest, "spec.train.batch_doublings=3", "spec.train.batch_doubling_steps=5", "spec.train." + set})
+		_, err := Parse("f", []byte(bare), []string{"spec.train.batch_doublings=3", "spec.train.batch_doubling_steps=5", "spec.train." + set})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", set, err)
 		}
@@ -74,7 +74,7 @@ func TestWhatAGrowingBatchExcludes(t *testing.T) {
 
 func TestTheDefaultsOfALargeJob(t *testing.T) {
 	const records = 1_000_000_000
-	wide := []string{newest, "spec.model.hidden=[400, 400, 400]", withPlace}
+	wide := []string{"spec.model.hidden=[400, 400, 400]", withPlace}
 	j := mustParse(t, "f", bare, wide...).ForRows(records)
 	want := []BatchStage{{16384, 128}, {32768, 64}, {65536, 64}, {131072, 64}, {262144, 3751}}
 	if got, train := j.BatchStages(records), j.Spec.Train; !slices.Equal(got, want) || train.Lanes != 64 || j.Depth() != 2 || train.Transfer != "bf16-rows" {
@@ -87,7 +87,7 @@ func TestTheDefaultsOfALargeJob(t *testing.T) {
 		}
 	}
 	for set, grows := range map[string]bool{"train.noise_scale=1": true, "train.batch_size=1048576": true, "train.batch_doublings=0": false, "train.mode=async": false,
-		"train.average_weights=true": false, "train.optimizer.name=adagrad": false, "data.order=time": false, "from.model=m": false, "defaults=1": false} {
+		"train.average_weights=true": false, "train.optimizer.name=adagrad": false, "data.order=time": false, "from.model=m": false, "defaults=none": false} {
 		const least = largeRecords + 1
 		j := mustParse(t, "f", bare, append(wide, "spec."+set)...).ForRows(least)
 		if err := errors.Join(j.Validate(), j.Sequence(least).Check()); err != nil || grows != (j.Growth().Doublings > 0) {

@@ -16,6 +16,7 @@ kind: TrainingJob
 metadata:
   name: small
 spec:
+  defaults: none
   data:
     format: csv
     train: [a.csv]

@@ -11,7 +11,7 @@ type schemaNode struct {
 	Schema      string                 `json:"$schema,omitempty"`
 	Title       string                 `json:"title,omitempty"`
 	Description string                 `json:"description,omitempty"`
-	Type        string                 `json:"type"`
+	Type        any                    `json:"type"`
 	Enum        []string               `json:"enum,omitempty"`
 	Minimum     *float64               `json:"minimum,omitempty"`
 	Maximum     *float64               `json:"maximum,omitempty"`
@@ -46,6 +46,10 @@ func schemaOf(t reflect.Type, path string, defaults map[string]any) *schemaNode 
 		if value != "" { // which is: left out
 			n.Enum = append(n.Enum, value)
 		}
+	}
+	if t == reflect.TypeFor[Defaults]() {
+		n.Type = []string{"integer", "string"}
+		return n
 	}
 	if r.ranged {
 		n.Minimum, n.Maximum = &r.min, &r.max

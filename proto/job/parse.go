@@ -85,11 +85,15 @@ func (d *decoder) parse(root *yaml.Node, stored bool) (*Job, Given, error) {
 	if j.Spec.Data.Format != FormatSynthetic || j.Spec.Data.Root != "" {
 		j.Spec.Data.Root = d.beside("spec.data.root", j.Spec.Data.Root)
 	}
+	if _, named := d.given["spec.defaults"]; named && !stored && j.Spec.Defaults.ofFirstRelease() {
+		d.add(Fault{Path: "spec.defaults", Message: firstDefaultsGone})
+		return nil, nil, d.sorted() // the other faults could be those of the wrong defaults
+	}
 	if !stored {
 		j.timeDefaults() // while the holdout still names its column
 		j.holdOutForUpdate(d.splitOverrides())
 		if j.Spec.Data.Format != FormatSynthetic {
-			setDefault(&j.Spec.Data.Rules, j.Spec.Data.defaultRules())
+			setDefault(&j.Spec.Data.Rules, RulesDefault)
 		}
 		j.leaveOpen(func(path string) bool { _, ok := d.given["spec."+path]; return ok })
 	}

@@ -1,6 +1,6 @@
 package job
 
-// With the defaults of version 2, a numeric column without a transform gets quantile bins. Unscaled, a price would drown the other
+// By default, a numeric column without a transform gets quantile bins. Unscaled, a price would drown the other
 // fields. Field.TransformByDefault lets a job that has begun with another transform keep that.
 
 // openTransforms gives the plain numbers their transform.

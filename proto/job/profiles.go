@@ -20,6 +20,8 @@ const (
 	kindLargeFromScratch
 	kindSinglePass
 	kindFewEpochs
+	// kindOwnRate has no profile. It tells the rules above the learning rate that its value is no placeholder.
+	kindOwnRate
 )
 
 const (
@@ -31,6 +33,9 @@ const (
 	warmLinearRate = 3
 	// warmRowShare is the share of the full learning rate for rows that adapt.
 	warmRowShare = 0.4
+	// warmBeta1 is nearly no momentum. A row's momentum moves only when its value occurs, so with the usual 0.9 most of
+	// what a rare value teaches today would arrive days later.
+	warmBeta1 = 0.1
 )
 
 // resolverFor decides the kind of a job, and returns what its rules see. They also see later changes to the job.
@@ -48,6 +53,7 @@ func (j *Job) resolverFor(f Facts) resolver {
 	add(kindWarm, r.From != nil)
 	add(kindEvents, r.Data.Events != nil)
 	add(kindRetrieval, r.Data.Retrieval() != nil)
+	add(kindOwnRate, !slices.Contains(r.Auto, rowOptimizer+autoRate))
 	add(kindUnvalidated, !r.Data.validates() || slices.Contains(r.Data.Seen, "valid"))
 
 	t := &r.Train
@@ -162,7 +168,7 @@ var warmProfile = profile{
 		{autoSettled, cases{{"The rows adapt.", "The square root of the update's share of all records that the model has trained on, but at least 0.1"}},
 			resolver.settledRate},
 		{rowOptimizer + autoBeta1, cases{{"The optimizer is LAMB or Adam.", "0.1"}},
-			func(r resolver) any { return only(r.tunes(&r.Train.Optimizer), autoWarmBeta1) }},
+			func(r resolver) any { return only(r.tunes(&r.Train.Optimizer), warmBeta1) }},
 		{rowOptimizer + autoWarmup, cases{{whenRateJumps, "64, but at most a quarter of the steps"}},
 			func(r resolver) any { return only(r.rateJumps(), min(startSteps, r.job.Steps(r.Records)/4)) }},
 		{autoBiasRate, cases{{whenRateJumps, "As high as is stable"}, {"The job has no `tasks`.", "High enough to [follow the click rate](calibration.md#when-the-click-rate-drifts)"}},

@@ -1,7 +1,5 @@
 package job
 
-import "slices"
-
 // The versions of the rules by which values are read (Data.Rules).
 const (
 	// RulesFirst takes every text as it stands; only the empty one is missing.
@@ -15,21 +13,9 @@ const (
 	// folds follow from a record's Identity, target statistics suit their task, and missing labels do not bias Task.Given.
 	RulesRecords = 4
 
-	// RulesDefault is the version of a job that names none, unless RulesRecords makes a difference to it.
-	RulesDefault = RulesPortable
-	// RulesNewest keeps the value that it was released with.
-	//
-	// Deprecated: use RulesDefault.
-	RulesNewest = RulesNormal
+	// RulesDefault is the version that every new job gets.
+	RulesDefault = RulesRecords
 )
-
-// defaultRules leaves a job the digest that earlier releases gave it, where it can.
-func (d *Data) defaultRules() int {
-	if d.draws() || d.Weight != "" || slices.ContainsFunc(d.Tasks, func(t Task) bool { return t.Given != "" }) {
-		return RulesRecords
-	}
-	return RulesDefault
-}
 
 // keepRules has a warm start read values as the earlier model did. Of what RulesRecords changes, only statistics are part of a model.
 func (d *Data) keepRules(was *Data) {

@@ -11,7 +11,7 @@ import (
 	"github.com/fathom-train/fathom/compute/optim"
 )
 
-// recipe is the base of the defaults of version 2: those of a training from scratch with validation data. The profiles in
+// recipe is the base of the defaults: the rules for a training from scratch with validation data. The profiles in
 // profiles.go replace some of its rules for other kinds of job.
 //
 // The settings are worked out in this order, which is also that of Spec.Auto and thus part of a job's digest. A rule may read the
@@ -38,18 +38,8 @@ const (
 	fullRateBatch = 512
 	// pairScale is the factor of a factorization machine with one pair of fields, under weight decay.
 	pairScale = 18
-)
-
-// More settings for Spec.Auto, which only the defaults of version 2 leave open.
-const (
-	autoDepth    = "train.pipeline_depth"
-	autoTransfer = "train.transfer"
-	autoPerEpoch = "train.monitor.per_epoch"
-	autoDropout  = "model.dropout"
-	// Behind one of the two optimizers:
-	autoWarmup  = ".warmup_steps"
-	autoBeta2   = ".beta2"
-	autoEpsilon = ".epsilon"
+	// linearPrior is how many records the belief counts for that a weight of a model without hidden layers is zero.
+	linearPrior = 5
 )
 
 var versionRules = []defaultRule{
@@ -219,6 +209,20 @@ var (
 // unaveragedShare is the share of the full learning rate that a model gets if its weights are not averaged.
 const unaveragedShare = 0.4
 
+// lowRateShare is the share of the full learning rate below which a job's own rate is low. No rule goes below twice this share.
+// "Low learning rates" in e2e/measure/README.md has the measurements on both sides.
+const lowRateShare = 0.2
+
+const whenRateIsLow = "The job trains from scratch, and gives LAMB under a fifth of the embeddings' full rate."
+
+// rateIsLow reports whether the job has a learning rate as other frameworks use it with LAMB. The bound on the trust ratio and the
+// falling schedule tame a high rate, and would starve the model at a low one.
+func (r resolver) rateIsLow() bool {
+	o := &r.Train.Optimizer
+	return r.is(kindOwnRate) && !r.is(kindWarm) && o.Name == optim.LAMB && r.Train.ScaleRule == ScaleNone &&
+		float64(o.LearningRate) < lowRateShare*rowLearning.fullRate*r.smallBatchFactor()
+}
+
 func (l learning) rules() []defaultRule {
 	lamb := func(value float32) func(resolver) any {
 		return func(r resolver) any { return only(l.of(&r.Train).Name == optim.LAMB, value) }
@@ -229,7 +233,13 @@ func (l learning) rules() []defaultRule {
 	}
 	return []defaultRule{
 		{l.path + ".trust_floor", cases{{"The optimizer is LAMB.", "1"}}, "Weights near zero must be able to move.", lamb(1)},
-		{l.path + ".trust_max", cases{{"The optimizer is LAMB.", "0.1"}}, "Large weights must not take large steps.", lamb(0.1)},
+		{l.path + ".trust_max", cases{{whenRateIsLow, "1"}, {"The optimizer is LAMB.", "0.1"}}, "Large weights must not take large steps at a high learning rate.",
+			func(r resolver) any {
+				if r.rateIsLow() {
+					return lamb(1)(r)
+				}
+				return lamb(0.1)(r)
+			}},
 		{l.path + autoRate, cases{
 			{"`average_weights` is on.", "The full rate. That is " + number(l.fullRate) + " for LAMB and a tenth of it for Adam, times √(`batch_size` / 512) for smaller batches."},
 			{otherwise, "0.4 of the full rate"},
@@ -240,9 +250,11 @@ func (l learning) rules() []defaultRule {
 		byProfile(l.path+autoEpsilon, epsilonWhy),
 		{l.path + autoLookAhead, cases{{"The optimizer is LAMB or Adam.", "`pipeline_depth` + 1, but at most 4"}}, "Stale gradients and momentum together make the weights oscillate.",
 			func(r resolver) any { return only(r.tunes(l.of(&r.Train)), r.job.lookAhead()) }},
-		{l.path + ".schedule", cases{{"There are several files in time order.", "Constant"}, {"The optimizer is LAMB or Adam.", "`linear`"}},
+		{l.path + ".schedule", cases{{"There are several files in time order.", "Constant"}, {whenRateIsLow, "Constant"}, {"The optimizer is LAMB or Adam.", "`linear`"}},
 			"The last steps must be small, but the newest file must still count.",
-			func(r resolver) any { return only(r.tunes(l.of(&r.Train)) && r.Parts <= 1, optim.Linear) }},
+			func(r resolver) any {
+				return only(r.tunes(l.of(&r.Train)) && r.Parts <= 1 && !r.rateIsLow(), optim.Linear)
+			}},
 		{l.path + autoSteps, cases{{"The schedule is `linear` or `cosine`.", "All steps after the warm-up"}}, "The schedule ends with the training.", func(r resolver) any {
 			o := l.of(&r.Train)
 			steps := r.job.Steps(r.Records) * int64(r.Train.BatchSize) / int64(r.baseBatch())
@@ -327,7 +339,11 @@ func (r resolver) validationsAfter(records int64) int {
 func (r resolver) batch() int { return r.batchFor(leastSteps) }
 
 func (r resolver) batchFor(steps int64) int {
-	batch := halved(max(1024, autoBatch(r.Records, leastLanes)), 32, r.Records, epochSteps)
+	batch := 1024
+	for batch < 16384 && r.Records > 150*int64(batch) {
+		batch *= 2
+	}
+	batch = halved(batch, 32, r.Records, epochSteps)
 	return halved(batch, 256, r.Records*int64(r.Train.Epochs), steps)
 }
 

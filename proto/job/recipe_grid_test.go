@@ -58,7 +58,7 @@ var gridKinds = []struct{ name, sets string }{
 // gridJob parses a job with two ids and a small field.
 func gridJob(t *testing.T, sets string) *Job {
 	t.Helper()
-	all := []string{newest, withPlace, "spec.data.fields[2]={name: city}", "spec.train.final_stage={}"}
+	all := []string{withPlace, "spec.data.fields[2]={name: city}", "spec.train.final_stage={}"}
 	for set := range strings.SplitSeq(sets, "; ") {
 		if set != "" {
 			all = append(all, "spec."+set)

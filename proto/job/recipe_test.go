@@ -8,13 +8,11 @@ import (
 	"github.com/fathom-train/fathom/compute/optim"
 )
 
-const newest = "spec.defaults=2"
-
 func TestOneSettingChangesOneThing(t *testing.T) {
-	before := mustParse(t, "f", bare, newest).ForData(50_000, 0.3)
+	before := mustParse(t, "f", bare).Resolve(Facts{Records: 50_000, Positives: 0.3})
 	for _, set := range []string{"train.optimizer.learning_rate=0.5", "train.dense_optimizer.learning_rate=0.5", "train.optimizer.weight_decay=0.5",
 		"train.optimizer.beta1=0.5", "train.optimizer.trust_max=0.5", "train.monitor.metric=auc", "model.hidden=[7]", "model.dropout=0"} {
-		if changed := Differences(before, mustParse(t, "f", bare, newest, "spec."+set).ForData(50_000, 0.3)); len(changed) != 1 {
+		if changed := Differences(before, mustParse(t, "f", bare, "spec."+set).Resolve(Facts{Records: 50_000, Positives: 0.3})); len(changed) != 1 {
 			t.Errorf("%s changes %v", set, changed)
 		}
 	}
@@ -22,24 +20,18 @@ func TestOneSettingChangesOneThing(t *testing.T) {
 
 // A cluster that is launched again must notice a new setting, but not that an upgrade has changed a guess.
 func TestUnsettledJobsDifferInWhatTheyWrite(t *testing.T) {
-	before := mustParse(t, "f", bare, newest)
+	before := mustParse(t, "f", bare)
 	for set, want := range map[string]int{"spec.train.epochs=1": 1, "spec.model.embedding_dim=4": 1, "spec.model.dropout=0.3": 1, "spec.model.dropout=0": 0} {
-		now := mustParse(t, "f", bare, newest, set)
+		now := mustParse(t, "f", bare, set)
 		if got := Differences(before, now); len(got) != want || SameModel(before, now) != (want == 0) {
 			t.Errorf("%s: %v", set, got)
 		}
-	}
-	now := mustParse(t, "f", bare)
-	released := now.without(rowOptimizer + autoLookAhead)
-	released.Spec.Train.Optimizer.LookAhead, released.Spec.Train.BatchSize = 0, 16384
-	if !SameModel(released, now) || !SameModel(now, released) {
-		t.Error(Differences(released, now))
 	}
 }
 
 // A job that e942a15f has stored has no versions of the optimizers. Its file is still the same job, with the old update.
 func TestAJobThatHasBegunKeepsItsUpdate(t *testing.T) {
-	now := mustParse(t, "f", bare, newest)
+	now := mustParse(t, "f", bare)
 	stored := now.without(rowOptimizer + autoVersion).without(denseOptimizer + autoVersion)
 	stored.Spec.Train.Optimizer.Version, stored.Spec.Train.DenseOptimizer.Version = 0, 0
 	for _, was := range []*Job{stored, stored.ForRows(50_000)} {
@@ -50,14 +42,14 @@ func TestAJobThatHasBegunKeepsItsUpdate(t *testing.T) {
 			t.Errorf("the optimizers have become %+v and %+v", train.Optimizer, train.DenseOptimizer)
 		}
 	}
-	if SameModel(now, mustParse(t, "f", bare, newest, "spec.train.optimizer.version=1")) {
+	if SameModel(now, mustParse(t, "f", bare, "spec.train.optimizer.version=1")) {
 		t.Error("asking for the old update makes no other job")
 	}
 }
 
 func TestOnlyTheReplayLimitsEveryRow(t *testing.T) {
 	for version, want := range map[string]bool{"1": false, "2": true} {
-		sets := []string{newest, withPlace, "spec.train.optimizer.version=" + version}
+		sets := []string{withPlace, "spec.train.optimizer.version=" + version}
 		if got := mustParse(t, "f", bare, sets...).ForRows(1_000_000_000).Spec.Train.Optimizer.EveryRow; got != want {
 			t.Errorf("version %s: every_row is %v for a billion records", version, got)
 		}
@@ -81,7 +73,7 @@ func TestMinCountFollowsTheRareValues(t *testing.T) {
 		{1_000_001, []int64{950_000, 130_000, 50_000, 25_000}, 3},
 		{10_000_000, []int64{6_000_000, 900_000, 300_000, 170_000}, 5},
 	} {
-		j := mustParse(t, "f", bare, newest).Resolve(Facts{Records: c.records, Positives: 0.3, Rare: map[string][]int64{"user": c.rare}})
+		j := mustParse(t, "f", bare).Resolve(Facts{Records: c.records, Positives: 0.3, Rare: map[string][]int64{"user": c.rare}})
 		if got := j.Spec.Embedding.MinCount; got != c.want {
 			t.Errorf("%d records with the rare values %v get a min_count of %d, want %d", c.records, c.rare, got, c.want)
 		}
@@ -92,7 +84,7 @@ func TestOnlyIDsWithARowCountForTheirPrecision(t *testing.T) {
 	facts := Facts{Records: 10_000_000, Positives: 0.3, Values: map[string]int64{"user": 8_000_000},
 		Rare: map[string][]int64{"user": {6_000_000, 1_500_000, 300_000, 100_000, 100_000}}}
 	for minCount, want := range map[string]string{"1": "int8", "2": "int8", "3": ""} {
-		j := mustParse(t, "f", bare, newest, "spec.embedding.min_count="+minCount).Resolve(facts)
+		j := mustParse(t, "f", bare, "spec.embedding.min_count="+minCount).Resolve(facts)
 		if got := j.Spec.Train.StatePrecision; got != want {
 			t.Errorf("a min_count of %s gives the precision %q, want %q", minCount, got, want)
 		}
@@ -115,7 +107,7 @@ func TestThePrecisionFollowsTheRowsAtTheEndOfTraining(t *testing.T) {
 		{"{name: user}, {name: item, min_count: 9}", 600_000, ""},
 		{"{name: user, min_count: 1}", 600_000, "int8"},
 	} {
-		j := mustParse(t, "f", bare, newest, "spec.embedding.min_count=5", "spec.data.fields=["+c.fields+"]")
+		j := mustParse(t, "f", bare, "spec.embedding.min_count=5", "spec.data.fields=["+c.fields+"]")
 		facts := Facts{Records: 10_000_000, Positives: 0.3, Values: map[string]int64{}, Rare: map[string][]int64{}, Occurrences: map[string][]int64{}}
 		for _, f := range j.Spec.Data.Fields {
 			facts.Values[f.Name] = 8_000_000
@@ -145,18 +137,16 @@ func TestOnlyManySilentValuesRaiseTheMinCount(t *testing.T) {
 }
 
 func TestOnePassHasEnoughSteps(t *testing.T) {
-	for _, version := range []string{"spec.defaults=1", newest} {
-		for _, records := range []int64{200_000, 1_500_000, 30_000_000, 1_000_000_000} {
-			if steps := mustParse(t, "f", bare, version, "spec.train.epochs=1").ForRows(records).Steps(records); steps < leastSteps {
-				t.Errorf("%s: %d records take %d steps", version, records, steps)
-			}
+	for _, records := range []int64{200_000, 1_500_000, 30_000_000, 1_000_000_000} {
+		if steps := mustParse(t, "f", bare, "spec.train.epochs=1").ForRows(records).Steps(records); steps < leastSteps {
+			t.Errorf("%d records take %d steps", records, steps)
 		}
 	}
 }
 
 func TestTheAverageIsTheModelAtEveryValidation(t *testing.T) {
 	const records = 3_200_000
-	j := mustParse(t, "f", bare, newest).ForRows(records)
+	j := mustParse(t, "f", bare).ForRows(records)
 	rows, _ := j.Spec.Train.Optimizers()
 	o, err := optim.New(optim.Config{Name: optim.SGD, LearningRate: 1, AverageSteps: rows.AverageSteps, AverageStops: rows.AverageStops})
 	if err != nil || j.Spec.Train.Monitor.PerEpoch != 3 {
@@ -173,7 +163,7 @@ func TestTheAverageIsTheModelAtEveryValidation(t *testing.T) {
 
 func TestAWarmStartKeepsTheNetworkWhateverItsDayHas(t *testing.T) {
 	const third = "spec.data.fields[2]={name: city}"
-	for _, versions := range [][2]string{{"2", "2"}, {"1", "2"}, {"2", "1"}} {
+	for _, versions := range [][2]string{{"2", "2"}, {"none", "2"}, {"2", "none"}} {
 		before := mustParse(t, "f", bare, third, "spec.defaults="+versions[0]).Resolve(Facts{Records: 2_000_000, Positives: 0.3, Values: map[string]int64{"city": 9}})
 		next, err := mustParse(t, "f", bare, third, "spec.defaults="+versions[1], "spec.from.model=m").GoOn(before, 100, strings.Repeat("0", 32))
 		if err != nil {
@@ -189,25 +179,9 @@ func TestAWarmStartKeepsTheNetworkWhateverItsDayHas(t *testing.T) {
 	}
 }
 
-func TestJobsOfTheFirstVersionAreToldWhatTheyTurnOff(t *testing.T) {
-	const rate = "spec.train.optimizer.learning_rate=0.03"
-	for sets, want := range map[string]string{"": "", rate: "model.hidden", "spec.train.epochs=3": "restore_best", rate + " spec.defaults=1": "", rate + " " + newest: ""} {
-		j, given, err := ParseGiven("f", []byte(bare), strings.Fields(sets))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := j.Coupled(given); !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("%s: %q", sets, got)
-		}
-	}
-	if j := mustParse(t, "f", bare); !j.LosesBest() || mustParse(t, "f", bare, withPlace).LosesBest() || j.Digest() != mustParse(t, "f", bare, "spec.defaults=1").Digest() {
-		t.Error("the best model needs a place, and naming the first version must change nothing")
-	}
-}
-
 func TestTheDecayGrowsWithTheNoiseOfAnAmount(t *testing.T) {
 	decay := func(tasks string) float64 {
-		j := mustParse(t, "f", bare, newest, "spec.model.name=mmoe", "spec.data.tasks="+tasks)
+		j := mustParse(t, "f", bare, "spec.model.name=mmoe", "spec.data.tasks="+tasks)
 		return float64(j.ForRows(100_000).Spec.Train.Optimizer.WeightDecay)
 	}
 	const amount = "{name: spent, type: regression, mean: 2, deviation: 10, "
@@ -228,9 +202,28 @@ func TestTheDecayGrowsWithTheNoiseOfAnAmount(t *testing.T) {
 func TestAnUpdateOfANoisyAmountLearnsSlowly(t *testing.T) {
 	rate := func(loss string) float32 {
 		tasks := "spec.data.tasks=[{name: spent, type: regression, mean: 2, deviation: 10, loss: " + loss + "}]"
-		return mustParse(t, "f", bare, newest, "spec.from.model=/old", tasks).ForRows(100_000).Spec.Train.Optimizer.LearningRate
+		return mustParse(t, "f", bare, "spec.from.model=/old", tasks).ForRows(100_000).Spec.Train.Optimizer.LearningRate
 	}
 	if ratio := rate("squared") / rate("tweedie"); ratio < 4.8 || ratio > 5.2 {
 		t.Errorf("the rate is %v times lower, want 5", ratio)
+	}
+}
+
+func TestALowLearningRateIsNotLoweredFurther(t *testing.T) {
+	const rate = "spec.train.optimizer.learning_rate="
+	for sets, low := range map[string]bool{
+		"":                                     false,
+		rate + "0.02":                          true,
+		rate + "0.04":                          false,
+		rate + "0.02 spec.train.batch_size=32": false, // whose full rate is 0.0375
+		rate + "0.02 spec.from.model=m":        false,
+		rate + "0.001 spec.train.optimizer.name=adam": false,
+	} {
+		train := mustParse(t, "f", bare, strings.Fields(sets)...).ForRows(100_000).Spec.Train
+		for _, o := range []optim.Config{train.Optimizer, *train.DenseOptimizer} {
+			if (o.TrustMax == 1) != low || (o.Schedule == optim.Constant) != low {
+				t.Errorf("%q: trust_max %v and a %s schedule", sets, o.TrustMax, o.Schedule)
+			}
+		}
 	}
 }

@@ -38,7 +38,7 @@ var mainFeatures = []struct {
 
 // unsupportedTable lists the pairs of main features that validation refuses, although it accepts each alone.
 func unsupportedTable(t *testing.T) string {
-	base := []string{newest, withPlace, "spec.data.fields=[{name: user}, {name: item}, {name: city}, {name: hour}]"}
+	base := []string{withPlace, "spec.data.fields=[{name: user}, {name: item}, {name: city}, {name: hour}]"}
 	table := "\n## Unsupported combinations\n\nValidation refuses these pairs of main features. The page of a feature has its other limits.\n\n" +
 		"| Feature | With | Message |\n|---|---|---|\n"
 	for i, a := range mainFeatures {

@@ -15,7 +15,6 @@ const leastJob = `apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: least}
 spec:
-  defaults: 2
   data: {format: csv, train: [a.csv], valid: [b.csv], fields: [{name: user}, {name: item}]}
   train: {plateau: {}, final_stage: {}}
 `

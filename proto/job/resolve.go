@@ -1,15 +1,42 @@
 package job
 
 import (
+	"encoding/json"
 	"reflect"
 	"slices"
-
-	"github.com/fathom-train/fathom/compute/optim"
-	"github.com/fathom-train/fathom/compute/random"
 )
 
-// DefaultsNewest is the newest value of Spec.Defaults.
-const DefaultsNewest = 2
+// Defaults says whether rules work out the settings that a job leaves out. Stored jobs have other values too: see stored.go.
+type Defaults int
+
+const (
+	// DefaultsByRules is what a job file gets unless it says otherwise.
+	DefaultsByRules Defaults = 2
+	// DefaultsNone is spelled "none". It adds nothing to the training that the job describes.
+	DefaultsNone Defaults = -1
+)
+
+const noneText = "none"
+
+// MarshalJSON writes "none" or a number.
+func (d Defaults) MarshalJSON() ([]byte, error) {
+	if d == DefaultsNone {
+		return json.Marshal(noneText)
+	}
+	return json.Marshal(int(d))
+}
+
+// UnmarshalJSON reads "none" or a number.
+func (d *Defaults) UnmarshalJSON(text []byte) error {
+	if string(text) == `"`+noneText+`"` {
+		*d = DefaultsNone
+		return nil
+	}
+	return json.Unmarshal(text, (*int)(d))
+}
+
+// FollowsRules reports whether the job gets the defaults that depend on its data.
+func (j *Job) FollowsRules() bool { return j.Spec.Defaults == DefaultsByRules }
 
 // Facts are what defaults may know of the training split.
 type Facts struct {
@@ -99,42 +126,16 @@ func only(condition bool, value any) any {
 	return value
 }
 
-// hasRecipe reports whether the job has the defaults of version 2.
-func (j *Job) hasRecipe() bool { return j.Spec.Defaults >= 2 }
-
-// openRecipe lists in Spec.Auto what the job leaves to the rules, to pretrained vectors or to the model of a warm start.
-func (o opener) openRecipe() {
-	s := &o.job.Spec
-	s.Data.openTransforms()
-	scale := float32(0.01)
-	if s.Data.Retrieval() != nil {
-		scale = 0.05
-		setDefault(&s.Train.Optimizer.Name, optim.Adam) // before WithDefaults fills in the settings of another
-	}
-	setDefault(&s.Train.EmbeddingInit.Kind, random.Normal)
-	if !o.given("train.embedding_init.scale") {
-		s.Train.EmbeddingInit.Scale = scale
-	}
-	setDefault(&s.Train.DenseOptimizer, &optim.Config{}) // so that it takes only the name of the other optimizer
-	for _, rule := range recipe {
-		if valueAt(reflect.ValueOf(s), rule.path).IsValid() && (rule.path != autoSettled || s.From != nil) { // only warm starts have it
-			o.open(rule.path)
-		}
-	}
-	o.open(autoShards, autoTables, autoEmbeddingDim, autoBatchNorm)
+// hasRule reports whether the recipe works out a setting.
+func hasRule(path string) bool {
+	return slices.ContainsFunc(recipe, func(rule defaultRule) bool { return rule.path == path })
 }
+
+// ForRows is Resolve for a training split of which only the number of records is known.
+func (j *Job) ForRows(rows int64) *Job { return j.Resolve(Facts{Records: rows, Positives: -1}) }
 
 // Resolve returns the job with all that it leaves open worked out for its training split.
 func (j *Job) Resolve(f Facts) *Job {
-	if !j.hasRecipe() {
-		s := j.OverParts(f.Parts).ForData(f.Records, f.Positives)
-		for path, decay := range map[string]*float32{rowOptimizer + autoDecay: &s.Spec.Train.Optimizer.WeightDecay, autoLinearDecay: &s.Spec.Train.LinearWeightDecay} {
-			if f.Merged > 0 && slices.Contains(j.Spec.Auto, path) {
-				*decay = round(float64(*decay) * float64(f.Records) / float64(f.Merged))
-			}
-		}
-		return s
-	}
 	s := j.apart()
 	r := s.resolverFor(f)
 	s.Spec.Auto = nil
@@ -166,8 +167,6 @@ func (j *Job) Resolve(f Facts) *Job {
 // inherits reports whether a warm start takes a setting from the earlier model. No rule may change it after that.
 func (j *Job) inherits(path string) bool {
 	open := slices.Contains(j.Spec.Auto, path)
-	if j.hasRecipe() {
-		j.Spec.Auto = j.without(path).Spec.Auto
-	}
+	j.Spec.Auto = j.without(path).Spec.Auto
 	return open
 }

@@ -1,12 +1,9 @@
 package job
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/compute/optim"
-	"github.com/fathom-train/fathom/compute/random"
 )
 
 // Retrieval returns the task of that type, or nil.
@@ -117,24 +114,7 @@ func (f Field) identifies() bool {
 	return f.Type == "categorical" && !f.Crossed() && f.Statistic == "" && f.Part == "" && f.Separator == ""
 }
 
-// openRetrieval takes the place of the other open defaults. A lane must be large, because it supplies the negatives, and
-// vectors of length 1 need no weight decay.
-func (o opener) openRetrieval() {
-	t := &o.job.Spec.Train
-	setDefault(&t.BatchSize, retrievalLane*cmp.Or(t.Lanes, 2))
-	setDefault(&t.Lanes, min(max(1, t.BatchSize/retrievalLane), 64))
-	if setDefault(&t.Optimizer.Name, optim.Adam); t.Optimizer.Name == optim.Adam {
-		setDefault(&t.Optimizer.LearningRate, 0.005)
-	}
-	setDefault(&t.EmbeddingInit, random.Init{Kind: random.Normal, Scale: 0.05})
-	o.open(autoShards, autoShuffle)
-	o.openEpochs()
-	if o.job.Spec.From != nil {
-		o.open(autoEmbeddingDim, autoTables)
-	}
-	o.openBudget()
-}
-
+// retrievalLane is the size of a lane, which must be large because it supplies the negatives.
 const retrievalLane = 1024
 
 var retrievalRules = map[string]rule{

@@ -10,7 +10,7 @@ import (
 )
 
 var searchRules = map[string]rule{
-	"spec.search":                       means("Embedding dimension search: finds how many dimensions each field needs. It trains a supernet (one model that works at many dimensions), compares candidates on the validation split, and retrains the best one. See [search](older-settings.md).").byDefault("none: no search"),
+	"spec.search":                       means("Embedding dimension search: finds how many dimensions each field needs. It trains a supernet (one model that works at many dimensions), compares candidates on the validation split, and retrains the best one. See [search](search-methods.md).").byDefault("none: no search"),
 	"spec.search.strategy":              means("How candidates are found." + strategy.About()).of(strategy.Strategies()...),
 	"spec.search.budget":                means("The size limit for the embedding weights of the final model. Set at most one of `bytes`, `params` and `fraction`."),
 	"spec.search.budget.bytes":          means("The limit in bytes.").in(0, 1<<50).byDefault("no limit"),

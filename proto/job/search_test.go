@@ -10,6 +10,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: j}
 spec:
+  defaults: none
   data: {format: synthetic, synthetic: {train_rows: 1000, valid_rows: 100}}
   model: {name: deepfm, embedding_dim: 16, hidden: [8]}
   search: {}

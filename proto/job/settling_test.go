@@ -14,7 +14,7 @@ func updateOf(t *testing.T, before *Job, steps uint64, artifact bool, records in
 	if err != nil {
 		t.Fatal(err)
 	}
-	settled = next.WithEarlierRecords(before, steps, artifact).ForData(records, 0.3)
+	settled = next.WithEarlierRecords(before, steps, artifact).Resolve(Facts{Records: records, Positives: 0.3})
 	if err := settled.Validate(); err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func updateOf(t *testing.T, before *Job, steps uint64, artifact bool, records in
 
 // afterAMillion is a job that learns a million records in 1,000 steps.
 func afterAMillion(t *testing.T) *Job {
-	return mustParse(t, "f", bare, newest, "spec.train.epochs=1", "spec.train.batch_size=1000").ForData(1_000_000, 0.3)
+	return mustParse(t, "f", bare, "spec.train.epochs=1", "spec.train.batch_size=1000").Resolve(Facts{Records: 1_000_000, Positives: 0.3})
 }
 
 func TestTheRatesOfAnUpdateFollowItsShareOfTheRecords(t *testing.T) {
@@ -31,7 +31,7 @@ func TestTheRatesOfAnUpdateFollowItsShareOfTheRecords(t *testing.T) {
 		records        int64
 		settled, dense float32
 	}{{5000, 0.1, 0.0024}, {40_000, 0.2, 0.0048}, {3_000_000, 0.87, 0.012}} {
-		_, j := updateOf(t, afterAMillion(t), 1000, false, c.records, newest, "spec.train.epochs=1")
+		_, j := updateOf(t, afterAMillion(t), 1000, false, c.records, "spec.train.epochs=1")
 		if train := j.Spec.Train; train.SettledRateFactor != c.settled || train.DenseOptimizer.LearningRate != c.dense {
 			t.Errorf("%+v: the factor is %v, and the network's rate %v", c, train.SettledRateFactor, train.DenseOptimizer.LearningRate)
 		}
@@ -40,13 +40,13 @@ func TestTheRatesOfAnUpdateFollowItsShareOfTheRecords(t *testing.T) {
 
 func TestAChainOfUpdatesCountsItsRecords(t *testing.T) {
 	const batch = "spec.train.batch_size=100"
-	_, first := updateOf(t, afterAMillion(t), 1000, false, 10_000, newest, batch)
-	_, second := updateOf(t, first, 1100, false, 10_000, newest, batch)
+	_, first := updateOf(t, afterAMillion(t), 1000, false, 10_000, batch)
+	_, second := updateOf(t, first, 1100, false, 10_000, batch)
 
 	// An artifact, like a checkpoint of a job whose rows do not count, has only its samples: here 300 of every 4,096 records.
 	sample := append([]byte{12, 0}, make([]byte, 6*300)...)
 	exported := second.HavingLearned([]string{"earlier:" + base64.RawURLEncoding.EncodeToString(sample), "a mark"})
-	_, third := updateOf(t, exported, 1200, true, 10_000, newest, batch)
+	_, third := updateOf(t, exported, 1200, true, 10_000, batch)
 
 	for name, c := range map[string]struct {
 		job  *Job
@@ -65,15 +65,15 @@ func TestAChainOfUpdatesCountsItsRecords(t *testing.T) {
 
 func TestRowsSettleOnlyInNewUpdatesWithTheRecipe(t *testing.T) {
 	before := afterAMillion(t)
-	if _, j := updateOf(t, before, 1000, false, 40_000); j.Spec.From.Records != nil || j.Spec.Train.SettledRateFactor != 0 {
-		t.Errorf("with version 1 of the defaults, the job has %+v", j.Spec.From.Records)
+	if _, j := updateOf(t, before, 1000, false, 40_000, "spec.defaults=none"); j.Spec.From.Records != nil || j.Spec.Train.SettledRateFactor != 0 {
+		t.Errorf("with defaults: none, the job has %+v", j.Spec.From.Records)
 	}
-	fresh := mustParse(t, "f", bare, newest, withPlace, "spec.train.settled_rate_factor=0.5", "spec.train.final_stage={}").ForData(50_000, 0.3)
+	fresh := mustParse(t, "f", bare, withPlace, "spec.train.settled_rate_factor=0.5", "spec.train.final_stage={}").Resolve(Facts{Records: 50_000, Positives: 0.3})
 	if fresh.Settles() || fresh.InFinalStage(100, 1000, 0.3).Settles() {
 		t.Error("the rows of a training from scratch settle")
 	}
 
-	file, now := updateOf(t, before, 1000, false, 40_000, newest)
+	file, now := updateOf(t, before, 1000, false, 40_000)
 	released := now.apart()
 	released.Spec.From = new(*now.Spec.From)
 	released.Spec.From.Records, released.Spec.Train.SettledRateFactor = nil, 0
@@ -86,8 +86,8 @@ func TestRowsSettleOnlyInNewUpdatesWithTheRecipe(t *testing.T) {
 
 func TestALargeUpdateIsAsFastAsALargeJob(t *testing.T) {
 	const records = 200_000_000
-	fresh := mustParse(t, "f", bare, newest, withPlace).ForData(records, 0.3)
-	_, update := updateOf(t, afterAMillion(t), 1000, false, records, newest)
+	fresh := mustParse(t, "f", bare, withPlace).Resolve(Facts{Records: records, Positives: 0.3})
+	_, update := updateOf(t, afterAMillion(t), 1000, false, records)
 	got, want := update.Spec.Train, fresh.Spec.Train
 	if got.BatchSize != want.BatchSize || got.Lanes != want.Lanes || update.Depth() != fresh.Depth() || got.Transfer != want.Transfer {
 		t.Errorf("the update has %+v, and the job from scratch %+v", got, want)
@@ -96,8 +96,8 @@ func TestALargeUpdateIsAsFastAsALargeJob(t *testing.T) {
 
 func TestAfterAJumpOfTheRateTheBiasMovesFirst(t *testing.T) {
 	after := func(positives float64) Train {
-		before := mustParse(t, "f", bare, newest).ForData(100_000, positives)
-		_, j := updateOf(t, before, 1000, false, 10_000, newest, "spec.data.valid=[]", "spec.data.holdout.valid=0.1")
+		before := mustParse(t, "f", bare).Resolve(Facts{Records: 100_000, Positives: positives})
+		_, j := updateOf(t, before, 1000, false, 10_000, "spec.data.valid=[]", "spec.data.holdout.valid=0.1")
 		return j.Spec.Train
 	}
 	steady := after(0.3)

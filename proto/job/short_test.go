@@ -86,7 +86,7 @@ func TestAPlainNumberGetsQuantilesUnlessTheModelHasBegunWithout(t *testing.T) {
 		want string
 	}{
 		"new":                 {parse(), TransformQuantile},
-		"version 1":           {parse("defaults=1"), "none"},
+		"no defaults":         {parse("defaults=none"), "none"},
 		"restored":            {parse().Like(begun), "none"},
 		"warm start":          {goOn(begun), "none"},
 		"warm start, changed": {goOn(begun, quantile), TransformQuantile},

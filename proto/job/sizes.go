@@ -43,9 +43,6 @@ func (j *Job) lanesOfData(rows int64) int {
 	if rows <= j.Spec.Data.ShuffleWindowRows {
 		return leastLanes
 	}
-	if from := j.Spec.From; from != nil && !j.hasRecipe() {
-		lanes = min(lanes, max(leastLanes, from.Lanes))
-	}
 	return lanes
 }
 
@@ -108,19 +105,9 @@ func (j *Job) ForIDs(ids int64) (*Job, error) {
 	return s, nil
 }
 
-// keepSizes bounds the default lanes of a warm start with version 1 of the defaults by the most that its ancestors have had,
-// so that a chain that began with few keeps its models. The default shards stay at least as many, except on fewer servers:
-// they hold all rows of the earlier model, of which the new data tell nothing.
-func (j *Job) keepSizes(before *Job) {
-	if slices.Contains(j.Spec.Auto, autoLanes) && !j.hasRecipe() {
-		most := before.Spec.Train.Lanes
-		if from := before.Spec.From; from != nil {
-			most = max(most, from.Lanes)
-		}
-		if j.Spec.From.Lanes = most; most <= leastLanes {
-			j.Spec.From.Lanes, j.Spec.Auto = 0, j.without(autoLanes).Spec.Auto
-		}
-	}
+// keepShards gives a warm start at least as many default shards as the earlier model had, except on fewer servers. They hold
+// all rows of that model, of which the new data tell nothing.
+func (j *Job) keepShards(before *Job) {
 	if k, was := &j.Spec.Cluster, before.Spec.Cluster; j.ShardsOpen() {
 		if k.Shards = max(k.Shards, was.Shards*min(k.PS, was.PS)/was.PS); k.PS == was.PS {
 			j.Spec.Auto = j.without(autoShards).Spec.Auto // the servers can keep what they hold

@@ -14,7 +14,7 @@ func TestLanesFollowFromTheData(t *testing.T) {
 		set          string
 		lanes, batch int
 	}{
-		{1000, "", 4, 256},
+		{1000, "", 4, 32},
 		{12_500_000, "", 4, 16384},
 		{12_500_001, "", 8, 16384},
 		{50_000_001, "", 32, 32768},
@@ -22,7 +22,7 @@ func TestLanesFollowFromTheData(t *testing.T) {
 		{100_000_001, "spec.cluster={workers: 1, ps: 1, shards: 1}", 64, 65536},
 		{100_000_001, "spec.train.batch_size=4096", 16, 4096},
 		{100_000_001, "spec.train.batch_size=8", 4, 8},
-		{100_000_001, "spec.train.lanes=64", 64, 16384},
+		{100_000_001, "spec.train.lanes=64", 64, 65536},
 		{20_000_000, "spec.data.shuffle_window_rows=20000000", 4, 16384},
 	} {
 		j := mustParse(t, "f", unsized, strings.FieldsFunc(c.set, func(rune) bool { return false })...).ForRows(c.records)
@@ -32,10 +32,9 @@ func TestLanesFollowFromTheData(t *testing.T) {
 	}
 }
 
-// A chain keeps the lanes that it began with for large files, also after a small one.
-func TestWarmStartsKeepTheirLanes(t *testing.T) {
+func TestTheLanesOfAWarmStartFollowItsOwnFile(t *testing.T) {
 	const large, hash = 200_000_000, "0123456789abcdef0123456789abcdef"
-	for first, want := range map[int64][]int{1000: {4, 4, 4}, large: {64, 4, 64}} {
+	for first, want := range map[int64][]int{1000: {64, 4, 64}, large: {64, 4, 64}} {
 		before := mustParse(t, "f", unsized).ForRows(first)
 		for i, records := range []int64{large, 1000, large} {
 			file := mustParse(t, "f", unsized, "spec.from.model=/m")
@@ -60,16 +59,8 @@ func TestWarmStartsKeepTheirShards(t *testing.T) {
 	}
 }
 
-// A job that began with the fixed defaults of an earlier release is still the job of its file.
-func TestEarlierDefaultsAreNoDifference(t *testing.T) {
-	now := mustParse(t, "f", unsized, "spec.cluster.ps=32")
-	before := now.WithShards(4).without(autoLanes)
-	for _, stored := range []*Job{before, before.ForRows(200_000_000)} {
-		if d := Differences(stored, now); len(d) > 0 || !SameModel(stored, now) || stored.Spec.Train.Lanes != 4 {
-			t.Errorf("%d lanes, differences: %v", stored.Spec.Train.Lanes, d)
-		}
-	}
-	if now.Digest() != now.WithShards(7).Digest() {
+func TestTheShardsAreNotInTheDigest(t *testing.T) {
+	if j := mustParse(t, "f", unsized, "spec.cluster.ps=32"); j.Digest() != j.WithShards(7).Digest() {
 		t.Error("the shards are in the digest")
 	}
 }
@@ -80,7 +71,7 @@ func TestShardsFollowFromServersAndRows(t *testing.T) {
 		ids     int64
 		want    int
 	}{{"1", 1000, 4}, {"3", 10_000_000, 4}, {"8", 1000, 8}, {"3", 100_000_000, 12}, {"6", 100_000_000, 12}, {"32", 800_000_000, 128}} {
-		j, err := mustParse(t, "f", unsized, "spec.model.embedding_dim=16", "spec.cluster.ps="+c.servers).ForIDs(c.ids)
+		j, err := mustParse(t, "f", unsized, "spec.defaults=none", "spec.model.embedding_dim=16", "spec.cluster.ps="+c.servers).ForIDs(c.ids)
 		if err != nil || j.Spec.Cluster.Shards != c.want {
 			t.Errorf("%s servers and %d ids: %d shards, want %d; %v", c.servers, c.ids, j.Spec.Cluster.Shards, c.want, err)
 		}

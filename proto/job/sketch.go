@@ -187,7 +187,7 @@ func (j *Job) Sketches() bool {
 
 // maySketch reports whether the job gets sketches if its data call for them. Generated data have no first pass that would tell.
 func (j *Job) maySketch() bool {
-	return j.hasRecipe() && !j.Spec.Embedding.ExactCounts && j.Spec.Data.Format != FormatSynthetic
+	return j.FollowsRules() && !j.Spec.Embedding.ExactCounts && j.Spec.Data.Format != FormatSynthetic
 }
 
 // giveSketches sets the sizes of the tables' sketches. They are halved until they fit their part of a training budget. A

@@ -52,7 +52,7 @@ func TestOnlyLargeTablesGetSketches(t *testing.T) {
 		{10_000_000, []string{"embedding.min_count=33"}, 29},
 		{10_000_000, []string{"embedding.min_count=1", "embedding.tables=per_field"}, 0},
 		{10_000_000, []string{"embedding.exact_counts=true"}, 0},
-		{10_000_000, []string{"defaults=1"}, 0},
+		{10_000_000, []string{"defaults=none"}, 0},
 		{10_000_000, []string{"budget.training=16MB"}, 24},
 	} {
 		j := mustParse(t, "f", counting, c.sets...).Resolve(once(c.users))

@@ -16,12 +16,14 @@ type Source struct {
 	splits splitOverrides
 }
 
-// NewSource applies sets of the form path=value to a job file. It fails where Parse does.
+// NewSource applies sets of the form path=value to a job file. It fails where Parse does, except
+// that it takes the files which earlier releases have stored.
 func NewSource(file string, text []byte, sets []string) (*Source, error) {
 	d, root, err := newDecoder(file, text, sets)
 	if err != nil {
 		return nil, err
 	}
+	withoutFirstDefaults(root)
 	if _, _, err := d.parse(cloneTree(root), false); err != nil {
 		return nil, err
 	}

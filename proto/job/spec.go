@@ -39,8 +39,8 @@ type Metadata struct {
 // Search, Budget, From and Updates fully determine the trained model; Cluster, Checkpoint and Gate never
 // affect it. reference.go has the user's description of every setting.
 type Spec struct {
-	// Defaults is the version of the rules for omitted settings; 0 stands for the first.
-	Defaults int        `json:"defaults,omitempty"`
+	// Defaults says whether rules work out the omitted settings.
+	Defaults Defaults   `json:"defaults,omitempty"`
 	Data     Data       `json:"data"`
 	Model    model.Spec `json:"model"`
 	// Embedding says which rows of which tables make up a field's values.
@@ -201,7 +201,7 @@ type Field struct {
 	// floor(ln(x)^2) for x > 2, floor(x) otherwise, as for Criteo), TransformQuantile
 	// or TransformStandard.
 	Transform string `json:"transform,omitempty"`
-	// TransformByDefault says that the job has left the transform to the defaults of version 2.
+	// TransformByDefault says that the job has left the transform to the defaults.
 	TransformByDefault bool `json:"transform_by_default,omitempty"`
 	// Bins is the most bins of a quantile field, or of each quantile field in a cross.
 	Bins int `json:"bins,omitempty"`

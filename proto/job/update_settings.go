@@ -62,7 +62,7 @@ func (c *checker) updates(j *Job) {
 }
 
 var updatesRules = map[string]rule{
-	"spec.updates":                         means("Keeps a model that is updated for years small and accurate. It has no effect on a first training. Write `{}` to turn it on with its defaults. See [the steady state](incremental-training.md#the-steady-state).").byDefault("on for a new follower with `defaults: 2`, and otherwise off"),
+	"spec.updates":                         means("Keeps a model that is updated for years small and accurate. It has no effect on a first training. Write `{}` to turn it on with its defaults. See [the steady state](incremental-training.md#the-steady-state).").byDefault("on for a new follower, unless it has `defaults: none`"),
 	"spec.updates.time_column":             means("The column with the time of a record, as a date or a Unix time.").byDefault("that of the `clock` field, or of the holdout"),
 	"spec.updates.expire_days":             means("Evicts a row once its value has not occurred for this many days of records, and lets the counts of statistics fade. 0 keeps everything.").in(0, 36500).byDefault("`120`, and `0` without a time column or with `expire_steps`"),
 	"spec.updates.expire_files":            means("A row stays for at least this many training files, however much time they span. A pattern counts as one file, except in a follower.").in(0, 1_000_000).byDefault("`60` if `expire_days` is left out, and otherwise `0`"),

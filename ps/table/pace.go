@@ -9,7 +9,7 @@ import (
 
 // No single learning rate suits all rows in a warm start. A row that is the mean of thousands of records only gets noisier
 // by a rate at which a new row finds its level within a day. So a row counts its updates, which is its age, and its rate
-// follows from that: it settles, or with version 1 of the defaults it is boosted at first. A row that most records read,
+// follows from that: it settles, or with new_row_boost it is boosted at first. A row that most records read,
 // such as that of a numeric field, moves all scores at once with every noisy step, so its updates are scaled down too.
 
 const (

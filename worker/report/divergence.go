@@ -60,9 +60,6 @@ func divergenceRemedy(j *job.Job) string {
 	if !j.Async() && j.Depth() > 0 {
 		remedy += ", or lower spec.train.pipeline_depth"
 	}
-	if j.Spec.Defaults < job.DefaultsNewest {
-		remedy = fmt.Sprintf("set spec.defaults: %d, or %s", job.DefaultsNewest, remedy)
-	}
 	return remedy
 }
 

@@ -142,10 +142,11 @@ func (o *Options) benchJob(name string, d *benchData, files []string, lanes int,
 		s.Hidden = o.Hidden
 	}
 	j := job.Job{Metadata: job.Metadata{Name: "bench"}, Spec: job.Spec{
-		Data:    job.Data{Root: d.dir, Format: job.FormatCSV, Train: files, CacheBytes: benchCacheBytes},
-		Model:   s,
-		Train:   job.Train{BatchSize: o.Batch, Lanes: lanes, Seed: 1, Optimizer: optim.Config{Name: "lamb", TrustFloor: 0.1}},
-		Cluster: c,
+		Defaults: job.DefaultsNone,
+		Data:     job.Data{Root: d.dir, Format: job.FormatCSV, Train: files, CacheBytes: benchCacheBytes},
+		Model:    s,
+		Train:    job.Train{BatchSize: o.Batch, Lanes: lanes, Seed: 1, Optimizer: optim.Config{Name: "lamb", TrustFloor: 0.1}},
+		Cluster:  c,
 	}}
 	for i := range o.Fields {
 		j.Spec.Data.Fields = append(j.Spec.Data.Fields, job.Field{Name: "f" + strconv.Itoa(i)})

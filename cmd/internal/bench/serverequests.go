@@ -42,6 +42,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: bench}
 spec:
+  defaults: none
   data: {format: csv, train: [none.csv], fields: [`+fields+`]}
   model: {name: deepfm, embedding_dim: 16, hidden: [400, 400, 400], batch_norm: false}
 `), nil)

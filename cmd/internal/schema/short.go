@@ -17,8 +17,8 @@ import (
 func Propose(ctx context.Context, short *job.Job, flags Options) (text []byte, summary []string, err error) {
 	given := short.Spec.Data
 	if given.Format == job.FormatSynthetic {
-		const head = "apiVersion: %s\nkind: %s\nmetadata:\n  name: synthetic\nspec:\n  defaults: %d\n"
-		return fmt.Appendf(nil, head, job.APIVersion, job.Kind, job.DefaultsNewest), nil, nil
+		const head = "apiVersion: %s\nkind: %s\nmetadata:\n  name: synthetic\nspec: {}\n"
+		return fmt.Appendf(nil, head, job.APIVersion, job.Kind), nil, nil
 	}
 	root, err := bucket.Absolute(cmp.Or(given.Root, "."))
 	if err != nil {

@@ -28,7 +28,6 @@ func (d *Draft) YAML(name string) []byte {
 	w.line(0, "metadata:")
 	w.line(1, "name: "+quote(name))
 	w.line(0, "spec:")
-	w.line(1, fmt.Sprintf("defaults: %d  # the version of the rules for all settings that are left out", job.DefaultsNewest))
 	w.line(1, "data:")
 	if d.data.Events != nil {
 		d.writeEvents(w)

@@ -110,7 +110,7 @@ func (p *pass) accept(ctx context.Context) (r *launch.Rollout, err error) {
 		if r, err = p.check(ctx, j); err != nil {
 			return nil, err
 		}
-		if notices := slices.Concat(j.Notices, r.Job.Idle(j.Launch.TrainRows)); len(notices) > 0 {
+		if notices := r.Job.Idle(j.Launch.TrainRows); len(notices) > 0 {
 			p.record(warning, "Notice", strings.Join(notices, "\n"))
 		}
 		if anew {

@@ -97,6 +97,10 @@ func structural(n node) node {
 			delete(n, bound)
 		}
 	}
+	if _, several := n["type"].([]any); several { // only spec.defaults
+		delete(n, "type")
+		n["x-kubernetes-int-or-string"] = true
+	}
 	if text, ok := n["description"].(string); ok {
 		n["description"] = link.ReplaceAllString(text, "$1")
 	}

@@ -157,7 +157,7 @@ func (m *memory) differs(resource *unstructured.Unstructured) bool {
 
 func (p *pass) run(ctx context.Context) (err error) {
 	if p.status.Accepted != "" {
-		if p.job, err = p.read(p.status.Accepted); err != nil {
+		if p.job, err = p.readAccepted(); err != nil {
 			return err
 		}
 	}

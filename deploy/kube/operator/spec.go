@@ -96,6 +96,15 @@ func (p *pass) read(text string) (j *request.Job, err error) {
 	return j, j.CheckOneSeed()
 }
 
+// readAccepted reads the job that the operator has accepted, perhaps in an earlier release.
+func (p *pass) readAccepted() (*request.Job, error) {
+	text, err := job.UpgradeJSON([]byte(p.status.Accepted))
+	if err != nil {
+		return nil, err
+	}
+	return p.read(string(text))
+}
+
 // withoutPositions drops the lines from the faults of a job, because they are not those of the user's file.
 func withoutPositions(err error) error {
 	if faults, ok := errors.AsType[*job.Faults](err); ok {

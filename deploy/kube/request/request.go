@@ -40,8 +40,6 @@ type Job struct {
 	Launch job.Launch
 	// Followed is what a follower's coordinators are told; nil for other jobs.
 	Followed *proto.FollowJob
-	// Notices are warnings about the job.
-	Notices []string
 
 	given   job.Given
 	planner planner
@@ -76,7 +74,6 @@ func (r Request) Resolve() (_ *Job, err error) {
 		if l.Publish != "" && len(j.Spec.Train.Seeds) > 0 {
 			return nil, fault.Input(errors.New("--publish publishes one model: name one seed (train.seed)"))
 		}
-		j.Notices = jobfile.ClusterNotices(j.Job, j.given, l.Publish != "")
 		o.Publish = manifest.Publish{Models: l.Publish, Keep: uint(l.KeepModels), Force: l.ForcePublish}
 	}
 	if j.Job, err = j.planner.planShards(j.Job, j.Followed); err != nil {

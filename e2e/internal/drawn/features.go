@@ -58,7 +58,7 @@ var features = [][]choice{
 	},
 	{nil, nil, {"spec.budget.training=1MB"}, {"spec.train.state_precision=bf16"}, {"spec.train.optimizer.row_wise=true"}},
 	append(histories(), nil, nil, nil, nil, nil, nil),
-	{nil, {"spec.defaults=2"}},
+	{nil, {"spec.defaults=none", "spec.train.pipeline_depth=1"}},
 	{nil, nil, {"spec.data.weight=tier"}},
 }
 

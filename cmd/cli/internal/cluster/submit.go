@@ -50,7 +50,6 @@ func NewSubmit(a *app.App) *cobra.Command {
 			if flags.Publish != "" && len(j.PerSeed()) > 1 {
 				return fault.Input(errors.New("--publish takes one model, and spec.train.seeds trains several: give one seed"))
 			}
-			a.TellOf(j, jobfile.ClusterNotices(j, given, true)) // a job without a place is refused
 			return a.WithControl(&f, func(c control.API) error {
 				for _, one := range j.PerSeed() {
 					if err := submitJob(cmd.Context(), a, c, train.OnStandingCluster(one, given), flags.Publish, f.Output); err != nil {

@@ -128,7 +128,6 @@ func jobToLaunch(a *app.App, f *launchFlags) (*request.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.TellOf(j.Job, j.Notices)
 	f.what = j.Followed
 	if f.on == app.OnLocal {
 		return j, nil

@@ -89,7 +89,6 @@ new name, and the coordinators delete the old one.`,
 			if err != nil {
 				return err
 			}
-			a.TellOf(j.Job, j.Notices)
 			if secretsOnly {
 				return printSecrets(a, j.Metadata.Name, namespace, j.Secrets(namespace))
 			}

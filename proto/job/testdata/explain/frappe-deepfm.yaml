@@ -4,7 +4,7 @@ kind: TrainingJob
 metadata:
   name: frappe-deepfm
 spec:
-  defaults: 1
+  defaults: none
   data:
     root: ../../deploy/jobs
     format: csv
@@ -15,7 +15,7 @@ spec:
     delimiter: ',' # default
     label: label
     negative_rate: 1 # default
-    rules: 3 # default
+    rules: 4 # default
     quotes: double # default
     fields:
       - {name: user}
@@ -37,10 +37,10 @@ spec:
     hidden: [400, 400, 400]
     dropout: 0.2
     batch_norm: true
-  embedding: # default
-    tables: shared
-    method: rows
-    precision: f32
+  embedding:
+    tables: shared # default for 202,027 records
+    method: rows # default
+    precision: f32 # default
   train:
     epochs: 100
     batch_size: 4096
@@ -64,6 +64,7 @@ spec:
     positive_weight: 1 # default
     optimizer:
       name: adam
+      version: 2 # default
       learning_rate: 0.001
       beta1: 0.9 # default
       beta2: 0.999 # default
@@ -72,6 +73,7 @@ spec:
       schedule: constant # default
     dense_optimizer:
       name: adam
+      version: 2 # default
       learning_rate: 0.001
       beta1: 0.9 # default
       beta2: 0.999 # default
@@ -84,11 +86,11 @@ spec:
       kind: normal
       scale: 0.0001
     bias_init: 0
-  cluster: # default
-    workers: 2
-    ps: 3
-    replicas: 3
-    shards: 4
+  cluster:
+    workers: 2 # default
+    ps: 3 # default
+    replicas: 3 # default
+    shards: 4 # default for 202,027 records
   checkpoint: # default
     every_steps: 0
     every_minutes: 0
@@ -106,6 +108,7 @@ spec:
 #       - {name: fm, type: fm, inputs: [embedding]}  # [1], 300 FLOPs
 #       - {name: mlp, type: mlp, inputs: [embedding], hidden: [400, 400, 400], outputs: 1, dropout: 0.2, batch_norm: true}  # [1], 364,001 parameters, 728,002 FLOPs
 #       - {name: logit, type: add, inputs: [first_order, fm, mlp]}  # [1], 2 FLOPs
+# the defaults and their reasons; those with ~ are guesses until the data are read, and are not in the job above:
 # steps: 50 per epoch, 5,000 in all; 202,027 records in batches of 4,096, each in 2 lanes
 # parameters: 364,001 of the network, and 11 per row of the table
 # memory of one server, predicted: 149 MiB for every 1,000,000 rows of 156 bytes, 6 MiB for the network, 168 MiB for the process; give it 322 MiB
@@ -120,4 +123,4 @@ spec:
 # time of all steps with so many, estimated: 3m43s
 # time of the job on its own cluster, estimated: 3m12s (first pass 1s, steps 3m8s, validations and tests 4s, checkpoints not counted without --rows)
 # disks and the least number of servers: --rows N shows them for tables of N rows
-# digest: d4b16d0a119ef387ee20f49c34fe54baad8f8a8fb9d79eeca61f48dbae28f462
+# digest: 51e59693f20bb6d653ab59f4f8ff04d305f4984bc1f6394b2e8423fb9645c06a

@@ -4,7 +4,7 @@ kind: TrainingJob
 metadata:
   name: movielens-small-fm
 spec:
-  defaults: 2
+  defaults: 2 # default
   data:
     root: ../../deploy/jobs
     format: csv
@@ -15,7 +15,7 @@ spec:
     delimiter: ',' # default
     label: label
     negative_rate: 1 # default
-    rules: 3 # default
+    rules: 4 # default
     quotes: double # default
     fields:
       - {name: userId}
@@ -111,7 +111,7 @@ spec:
 # ~ train.optimizer.trust_floor: 1
 #       Weights near zero must be able to move.
 # ~ train.optimizer.trust_max: 0.1
-#       Large weights must not take large steps.
+#       Large weights must not take large steps at a high learning rate.
 # ~ train.optimizer.learning_rate: 0.15
 #       A rate can be as high as large batches and averaging keep the noise low.
 # ~ train.optimizer.beta2: 0.999
@@ -127,7 +127,7 @@ spec:
 # ~ train.dense_optimizer.trust_floor: 1
 #       Weights near zero must be able to move.
 # ~ train.dense_optimizer.trust_max: 0.1
-#       Large weights must not take large steps.
+#       Large weights must not take large steps at a high learning rate.
 # ~ train.dense_optimizer.learning_rate: 0.06
 #       A rate can be as high as large batches and averaging keep the noise low.
 # ~ train.dense_optimizer.beta2: 0.999
@@ -156,4 +156,4 @@ spec:
 # what to add: twice the servers (1.1 times as fast)
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # disks and the least number of servers: --rows N shows them for tables of N rows
-# digest: 2f5e4984b904bdf31adb94c30202ce97cdc4a155da641e59f295926465aea84f until the records are counted, then that of the job with all values
+# digest: f99aadd428302ad71a4e9599376152a1b1dafb19d93d1d60752c11cf20766c53 until the records are counted, then that of the job with all values

@@ -4,7 +4,7 @@ kind: TrainingJob
 metadata:
   name: quickstart
 spec:
-  defaults: 2
+  defaults: 2 # default
   data:
     format: synthetic
     negative_rate: 1 # default
@@ -184,7 +184,7 @@ spec:
 #   train.optimizer.trust_floor: 1
 #       Weights near zero must be able to move.
 #   train.optimizer.trust_max: 0.1
-#       Large weights must not take large steps.
+#       Large weights must not take large steps at a high learning rate.
 #   train.optimizer.learning_rate: 0.09
 #       A rate can be as high as large batches and averaging keep the noise low.
 #   train.optimizer.beta2: 0.999
@@ -200,7 +200,7 @@ spec:
 #   train.dense_optimizer.trust_floor: 1
 #       Weights near zero must be able to move.
 #   train.dense_optimizer.trust_max: 0.1
-#       Large weights must not take large steps.
+#       Large weights must not take large steps at a high learning rate.
 #   train.dense_optimizer.learning_rate: 0.036
 #       A rate can be as high as large batches and averaging keep the noise low.
 #   train.dense_optimizer.beta2: 0.999

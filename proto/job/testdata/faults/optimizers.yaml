@@ -7,3 +7,4 @@ spec:
     optimizer: {name: adam, trust_floor: 0.1, schedule: cosine, clip_ratio: 2, warmup_steps: -3}
     clip_norm: -1
     dense_optimizer: {name: cowclip, nesterov: true, schedule: sinus}
+  defaults: none
