@@ -106,5 +106,5 @@ func (l *leader) relayed(r *run, servers int, now time.Time) bool {
 	on := *r.job
 	on.Spec.Cluster.PS = servers
 	on.Spec.Cluster.Workers = max(on.Spec.Cluster.Workers, len(l.live(roleWorker, now)))
-	return l.relays(&on, r.layout.sizes)
+	return l.relays(&on)
 }

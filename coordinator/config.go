@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/cost"
 )
 
 // Config configures one coordinator process.
@@ -63,8 +64,8 @@ type Config struct {
 	Storage follower.Storage
 	// ChainedRows is the number of rows from which a follower's checkpoints are incremental (default 50,000).
 	ChainedRows uint64
-	// Relays decides whether a job's dense tensors, which have these sizes, go through the relays (default job.Job.Relays).
-	Relays func(j *job.Job, sizes []int) bool
+	// Relays decides whether a job's dense tensors go through the relays (default cost.UsesRelays).
+	Relays func(j *job.Job) bool
 	// Listener is used instead of Listen.
 	Listener net.Listener
 }
@@ -72,7 +73,7 @@ type Config struct {
 func (c Config) withDefaults() Config {
 	c.Cluster = cmp.Or(c.Cluster, "fathom")
 	if c.Relays == nil {
-		c.Relays = (*job.Job).Relays
+		c.Relays = cost.UsesRelays
 	}
 	c.ReplaceAfter = cmp.Or(c.ReplaceAfter, time.Minute)
 	c.ChainedRows = cmp.Or(c.ChainedRows, chainedRowsDefault)

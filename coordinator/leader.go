@@ -56,7 +56,7 @@ type leader struct {
 	allowed       AllowedLocations // likewise
 	keepJobs      int              // likewise
 	// relays is Config.Relays.
-	relays func(*job.Job, []int) bool
+	relays func(*job.Job) bool
 	// outage is the wait for storage outside of a job.
 	outage outage
 	// unfinished is the job that the coordinator was started with, if an outage had ended it before this leader began.

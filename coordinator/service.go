@@ -92,7 +92,7 @@ type Service struct {
 	metricsAddress string
 	storage        follower.Storage // see Config
 	chainedRows    uint64
-	relays         func(*job.Job, []int) bool // see Config
+	relays         func(*job.Job) bool // see Config
 	// publishedJob is the name of the initial job if its model goes to the store at models.
 	publishedJob, models string
 	written              string // see follower.Written

@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/deploy/kube/request"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/explain"
 )
 
 func newJob(a *app.App) *cobra.Command {
@@ -83,12 +84,12 @@ func newJobExplain(a *app.App) *cobra.Command {
 				return app.WriteJSON(a.Out, json.RawMessage(j.JSON()))
 			}
 			if network {
-				return j.ExplainNetwork(a.Out, size.Records)
+				return explain.Network(a.Out, j, size.Records)
 			}
 			if size, err = request.WithCores(j, size, cpu, serverCPU); err != nil {
 				return err
 			}
-			return j.ExplainFor(a.Out, given, size)
+			return explain.Write(a.Out, j, given, size)
 		},
 	}
 	app.AddSets(cmd, &sets)

@@ -11,7 +11,7 @@ import cluster_runs
 from cluster_jobs import JOBS, Cluster
 
 ROOT = Path(__file__).resolve().parents[2]
-MEASURED = ROOT / "proto/job/testdata/steps.jsonl"
+MEASURED = ROOT / "proto/job/cost/testdata/steps.jsonl"
 CLUSTERS = [Cluster(1, 1, 1), Cluster(4, 1, 1), Cluster(4, 3, 3), Cluster(8, 8, 3)]
 FITTED = [JOBS["million"], JOBS["wide"], JOBS["narrow"], JOBS["fields"], replace(JOBS["large"], window=(4, 18))]
 CHECKED = JOBS["other"]
@@ -37,8 +37,9 @@ def measure(binary: Path, cache: Path, clusters: list[Cluster], rounds: int) -> 
 
 def fit() -> None:
     """The first test writes the prices, and the others are compiled with them. They renew the golden files, and print the errors."""
-    for flags in "-run=TestFitPrices -fit", "-run=Explain -update", "-v -run=TestTheEstimateMeets":
-        if subprocess.run(["go", "test", "-vet=off", "./proto/job", *flags.split()], cwd=ROOT, check=False).returncode != 0:
+    cost, explain = "./proto/job/cost", "./proto/job/explain"
+    for package, flags in (cost, "-run=TestFitPrices -fit"), (explain, "-update"), (cost, "-v -run=TestTheEstimateMeets"):
+        if subprocess.run(["go", "test", "-vet=off", package, *flags.split()], cwd=ROOT, check=False).returncode != 0:
             raise SystemExit(
-                f"go test ./proto/job {flags} has failed: if the estimate is off, measure with more --rounds on idle cores"
+                f"go test {package} {flags} has failed: if the estimate is off, measure with more --rounds on idle cores"
             )

@@ -16,6 +16,7 @@ import (
 
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/cost"
 )
 
 // inOwnNetwork runs the test again in a network namespace, and reports whether this is that run.
@@ -124,7 +125,7 @@ func TestTheCostModelPredictsSlowNetworks(t *testing.T) {
 			j, err := job.Parse("job.yaml", []byte(criteoJob(dir)), settings)
 			must(t, err)
 			// Of a frame of 1,514 bytes, TCP has 1,448.
-			want, err := j.CostOn(job.Machines{Cores: 1, Link: rate * 1448 / 1514, Disk: 100e6, RoundTrip: 0.2e-3}, c.workers, c.servers, c.servers)
+			want, err := cost.StepOf(j, cost.Machines{Cores: 1, Link: rate * 1448 / 1514, Disk: 100e6, RoundTrip: 0.2e-3}, c.workers, c.servers, c.servers)
 			must(t, err)
 
 			cluster := startCluster(t, shape{servers: c.servers, workers: c.workers, adjust: slowLinks(t, rate)})

@@ -229,7 +229,7 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 		p.store = &storeClient{Store: c.memory.Open()}
 		cfg := coordinator.Config{Node: n.name, Advertise: n.addr, Store: p.store, Logger: log,
 			Registerer: prometheus.NewRegistry(), Listener: p.host, ReplaceAfter: c.replaceAfter, ChainedRows: c.chainedRows}
-		cfg.Relays = func(*job.Job, []int) bool { return c.relays.Load() }
+		cfg.Relays = func(*job.Job) bool { return c.relays.Load() }
 		if c.storage != nil {
 			cfg.Storage = c.storage()
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/cost"
 )
 
 var timedScenario = flag.String("sim.timed", "", `print the time of a step in a scenario, such as '{"Workers": 16, "Set": "train.pipeline_depth=1"}'`)
@@ -28,7 +29,7 @@ type scenario struct {
 	Workers, Servers, Shards int
 	Records                  int64  // of the training split, which the defaults follow from
 	Set                      string // settings below spec
-	job.Machines
+	cost.Machines
 	// Jitter is the standard deviation of a worker's time for a step, as a share of it. One worker always takes Slowest times as long.
 	Jitter, Slowest float64
 	// Shrink leaves only one in so many rows and dense weights, and makes each cost as much as all of them. That saves real time.
@@ -71,7 +72,7 @@ func (s scenario) job(t *testing.T) *job.Job {
 func (s scenario) run(t *testing.T) stepTime {
 	full := s.job(t)
 	train := full.Spec.Train
-	estimate, err := full.CostOn(s.Machines, s.Workers, s.Servers, s.Shards)
+	estimate, err := cost.StepOf(full, s.Machines, s.Workers, s.Servers, s.Shards)
 	must(t, err)
 	lanes := min(s.Workers, train.Lanes)
 	if each := train.Lanes / lanes; each*lanes != train.Lanes || bits.OnesCount(uint(each*s.Shrink)) != 1 {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/cost"
 	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/replica"
 	"github.com/fathom-train/fathom/ps/wire"
@@ -31,9 +31,9 @@ const tick = 20 * time.Microsecond
 // processors' work are those of the estimate.
 type timing struct {
 	scenario
-	records int          // of a worker in a step
-	step    job.StepCost // has its seconds for them, and the gain of the cores
-	lanes   int          // one for each busy worker: the sum of its lanes is all that others see
+	records int       // of a worker in a step
+	step    cost.Step // has its seconds for them, and the gain of the cores
+	lanes   int       // one for each busy worker: the sum of its lanes is all that others see
 
 	mu    sync.Mutex
 	free  map[resource]time.Time

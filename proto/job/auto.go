@@ -132,6 +132,9 @@ func (s *Spec) prepareWithoutRules() []string {
 	return paths
 }
 
+// LeavesOpen reports whether a setting, given by its path below spec, waits for the data.
+func (j *Job) LeavesOpen(path string) bool { return slices.Contains(j.Spec.Auto, path) }
+
 // guess returns the job with values for what is open, by the rows that synthetic data tell
 // or by assumedRows.
 func (j *Job) guess() *Job {

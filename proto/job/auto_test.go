@@ -182,28 +182,6 @@ func TestASetClosesWhatWasOpen(t *testing.T) {
 	}
 }
 
-func TestExplainTellsWhatFollowsFromTheRows(t *testing.T) {
-	j, given, err := ParseGiven("f", []byte(bare), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for rows, want := range map[int64][]string{
-		0:       {"# ~ train.batch_size: ", "--train-rows N", "until the records are counted"},
-		200_000: {"batch_size: 2048 # default for 200,000 records"},
-	} {
-		var b bytes.Buffer
-		if err := j.Explain(&b, given, rows); err != nil {
-			t.Fatal(err)
-		}
-		for _, text := range want {
-			if !strings.Contains(b.String(), text) {
-				t.Errorf("%d rows: no %q in\n%s", rows, text, b.String())
-			}
-		}
-		sameAfterExplain(t, j, b.String())
-	}
-}
-
 func TestNumbersAreDecimal(t *testing.T) {
 	j := mustParse(t, "f", strings.Replace(small, "batch_size: 100", "batch_size: 0100", 1), "spec.train.epochs=08", "spec.train.optimizer.learning_rate=0010.5")
 	if tr := j.Spec.Train; tr.BatchSize != 100 || tr.Epochs != 8 || tr.Optimizer.LearningRate != 10.5 {

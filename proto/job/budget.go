@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -228,7 +229,7 @@ func (c *checker) budget(j *Job) {
 	if bytes, ok := ParseBytes(b.Serving, math.MaxInt64/4); b.Serves() && !ok && b.Serving != AutoBudget {
 		c.fault("spec.budget.serving", "%q is neither a size such as 200MB or 1GiB, nor a percentage such as 5%%, nor auto", short(b.Serving))
 	} else if ok && bytes < servingBytesMin {
-		c.fault("spec.budget.serving", "%s leaves no room for tables, because no model fits into less than %s bytes: raise it, or give a percentage, which bounds only the tables", short(b.Serving), group(servingBytesMin))
+		c.fault("spec.budget.serving", "%s leaves no room for tables, because no model fits into less than %s bytes: raise it, or give a percentage, which bounds only the tables", short(b.Serving), show.Grouped(servingBytesMin))
 	}
 	if b.Cost != "" && b.Cost != NoBudget && b.CostShare() == 0 {
 		c.fault("spec.budget.cost", "%q is not a percentage such as 50%%", short(b.Cost))
@@ -240,7 +241,7 @@ func (c *checker) budget(j *Job) {
 	memory, _ := j.MemoryPerServer(make([]int64, embedding.TablesMax)) // what is wrong with the tables is reported elsewhere
 	switch least := max(1, regionRowsMin*shard.Regions*memory.Row); {
 	case b.TrainingBytes() < least:
-		c.fault(path, "%q is not a size of at least %s bytes, such as 500MB or 4GiB", short(b.Training), group(least))
+		c.fault(path, "%q is not a size of at least %s bytes, such as 500MB or 4GiB", short(b.Training), show.Grouped(least))
 	case j.Spec.Cluster.Shards > j.MostShards():
 		c.fault("spec.cluster.shards", "a job with %s has at most %d shards", path, j.MostShards())
 	case slices.ContainsFunc(j.Spec.Data.Begun(), func(f Field) bool { return f.Vectors.Frozen }):

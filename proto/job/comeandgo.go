@@ -3,7 +3,6 @@ package job
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
@@ -67,29 +66,4 @@ func (j *Job) EarlyEviction(rows int64) string {
 	}
 	return fmt.Sprintf("min_count counts records in the first epoch only, so a row that expires in a later epoch does not come back: "+
 		"set expire_steps to at least %d (two epochs), or train one epoch", gap)
-}
-
-// explainIDs reports what the servers hold of values that wait for a row, and of rows that leave.
-func (j *Job) explainIDs(w io.Writer, tables []Table, m Memory) {
-	stay := int64(0)
-	for _, t := range tables {
-		stay = max(stay, t.ExpireSteps+t.ExpireSteps/8)
-	}
-	switch k := j.Spec.Cluster; {
-	case m.Counts > 0 || !slices.ContainsFunc(tables, func(t Table) bool { return t.MinCount > 1 }):
-	case !j.maySketch():
-		fmt.Fprintf(w, "# a value that min_count keeps waiting takes %d bytes instead of a row: %s on one server for every 1,000,000\n",
-			waitingBytes, mebibytes(j.ofServer(waitingBytes*1_000_000, k.Shards, k.PS)))
-	default:
-		const many = 100_000_000
-		fmt.Fprintf(w, "# a value that min_count keeps waiting takes about %.2g bytes instead of a row, if there are many: --waiting N adds them\n",
-			float64(j.countBytes(tables, 0, many))/many)
-	}
-	if stay > 0 {
-		records := group(stay * int64(j.Spec.Train.BatchSize))
-		if slices.Contains(j.Spec.Auto, autoBatchSize) {
-			records = "so many times batch_size"
-		}
-		fmt.Fprintf(w, "# rows that can expire are those of the values in the last %s steps, %s records\n", group(stay), records)
-	}
 }

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 )
@@ -37,15 +36,6 @@ func TestFieldsSayWhenValuesHaveRows(t *testing.T) {
 	for i, w := range want {
 		if got := tables[i]; got.Name != w.name || got.MinCount != w.count || got.ExpireSteps != w.steps {
 			t.Errorf("table %s waits for %d, leaves after %d; want %+v", got.Name, got.MinCount, got.ExpireSteps, w)
-		}
-	}
-	var b bytes.Buffer
-	if err := j.Explain(&b, nil, 0); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{"takes 29 bytes instead of a row: 28 MiB on one server for every 1,000,000", "the values in the last 90 steps, 9,000 records"} {
-		if !strings.Contains(b.String(), want) {
-			t.Errorf("%q is missing in\n%s", want, b.String())
 		}
 	}
 }

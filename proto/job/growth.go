@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 const (
@@ -83,7 +84,7 @@ func (s *Sequence) Check() error {
 	}
 	if needs := s.growth.Steps * s.batch; needs > s.rows[part] {
 		return fmt.Errorf("spec.%s: the batch would grow for %s records, and %s has only %s: lower it or batch_size, or set batch_doublings to 0",
-			autoDoublingSteps, group(needs), what, group(s.rows[part]))
+			autoDoublingSteps, show.Grouped(needs), what, show.Grouped(s.rows[part]))
 	}
 	return nil
 }

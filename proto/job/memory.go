@@ -8,6 +8,15 @@ import (
 	"github.com/fathom-train/fathom/compute/optim"
 )
 
+// Size is what is known of a job's data before they are read; 0: not known.
+type Size struct {
+	Records int64 // of the training split
+	IDs     int64 // rows of all embedding tables
+	Waiting int64 // values that min_count leaves without a row
+	// Cores and ServerCores are those of a worker and of a server, for the estimate of time.
+	Cores, ServerCores int
+}
+
 // Memory is what one parameter server is predicted to need, in bytes. It is an
 // estimate for sizing, from above:
 //
@@ -62,15 +71,15 @@ func (j *Job) MemoryOfServers(rows []int64, shards, servers int) (Memory, error)
 
 // MemoryFor is MemoryOfServers for data of a size.
 func (j *Job) MemoryFor(size Size, shards, servers int) (Memory, error) {
-	rows, _, err := j.rowsFor(size)
+	rows, _, err := j.RowsFor(size)
 	if err != nil {
 		return Memory{}, err
 	}
 	return j.memory(rows, size.Waiting, shards, servers)
 }
 
-// rowsFor is RowsMax for data of a size. The counters of statistics have a row for the values that wait, too.
-func (j *Job) rowsFor(size Size) (rows []int64, known bool, err error) {
+// RowsFor is RowsMax for data of a size. The counters of statistics have a row for the values that wait, too.
+func (j *Job) RowsFor(size Size) (rows []int64, known bool, err error) {
 	if rows, known, err = j.RowsMax(size.IDs + size.Waiting); err != nil || size.Waiting == 0 {
 		return rows, known, err
 	}
@@ -121,9 +130,9 @@ func (j *Job) memory(rows []int64, waiting int64, shards, servers int) (Memory, 
 		denseFloats += n + int64(d.Size)*int64(j.PreImages())
 	}
 	m.Process = j.processBytes(tables, dense, shards, servers)
-	m.Rows = j.ofServer(tableBytes, shards, servers)
-	m.Dense = j.ofServer(4*denseFloats, shards, servers)
-	m.Counts = j.ofServer(countBytes, shards, servers)
+	m.Rows = j.OfServer(tableBytes, shards, servers)
+	m.Dense = j.OfServer(4*denseFloats, shards, servers)
+	m.Counts = j.OfServer(countBytes, shards, servers)
 	held := m.Rows + m.Counts
 	m.Total = held + m.Dense + m.Process
 	m.Wanted = max(m.Total, (held+m.Dense+held/copiedPart)/4*5)
@@ -143,7 +152,7 @@ func (j *Job) processBytes(tables []Table, dense []Dense, shards, servers int) i
 	for _, d := range dense {
 		step += 4 * int64(d.Size)
 	}
-	bytes := stepCopies * j.ofServer(step, shards, servers)
+	bytes := stepCopies * j.OfServer(step, shards, servers)
 	var furtherLogs int64
 	if replicas := j.Spec.Cluster.Replicas; replicas > 1 {
 		bytes = 2*bytes + logBytes
@@ -215,9 +224,9 @@ func (j *Job) withStateFor(ids int64) *Job {
 	return s
 }
 
-// ofServer is what the fullest of some servers holds of so many bytes. Shards are spread evenly, so
+// OfServer is what the fullest of some servers holds of so many bytes. Shards are spread evenly, so
 // it has their number rounded up.
-func (j *Job) ofServer(bytes int64, shards, servers int) int64 {
+func (j *Job) OfServer(bytes int64, shards, servers int) int64 {
 	k := j.Spec.Cluster
 	return bytes / int64(k.Shards) * int64((shards*k.Replicas-1)/servers+1)
 }
@@ -303,4 +312,13 @@ func (j *Job) DenseParameters() (int64, error) {
 		}
 	}
 	return n, nil
+}
+
+// WaitingBytes predicts what a number of values take in one replica while min_count keeps them without a row, and reports
+// whether they may be counted in sketches.
+func (j *Job) WaitingBytes(tables []Table, values int64) (bytes int64, sketched bool) {
+	if !j.maySketch() {
+		return values * waitingBytes, false
+	}
+	return j.countBytes(tables, 0, values), true
 }

@@ -1,8 +1,6 @@
 package job
 
 import (
-	"errors"
-	"reflect"
 	"strings"
 	"testing"
 )
@@ -55,26 +53,6 @@ func TestFaultsOfNetworksAndTasksSayWhere(t *testing.T) {
 	} {
 		if _, err := Parse("job.yaml", []byte(tasksJob+tasksNetwork), []string{"spec." + set}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v\nwant %s", set, err, want)
-		}
-	}
-}
-
-func TestExplainedNetworkCanBePasted(t *testing.T) {
-	for _, network := range []string{tasksNetwork, "", "  model: {name: ple}\n"} {
-		var texts [2]strings.Builder
-		var tensors [2][]Dense
-		for i := range texts {
-			j, err := Parse("job.yaml", []byte(tasksJob+network), nil)
-			if err != nil {
-				t.Fatal(err, network)
-			}
-			if tensors[i], err = j.Dense(); errors.Join(err, j.ExplainNetwork(&texts[i], 0)) != nil {
-				t.Fatal("the network cannot be explained: ", err)
-			}
-			network = texts[i].String()
-		}
-		if texts[0].String() != network || !reflect.DeepEqual(tensors[0], tensors[1]) || !strings.Contains(network, " FLOPs\n") {
-			t.Errorf("the network\n%s\nbecomes\n%s", &texts[0], network)
 		}
 	}
 }

@@ -30,8 +30,8 @@ const (
 	freshRecords = 500_000
 	// packedRows is above how many rows these are stored in fewer bits.
 	packedRows = 1_000_000
-	// idValues is above how many values a field is an id. Counts this small are exact, however the data are read.
-	idValues = 50
+	// IDValues is above how many values a field is an id. Counts this small are exact, however the data are read.
+	IDValues = 50
 	// startSteps is how long learning rates warm up, and how long a growing batch keeps one size.
 	startSteps = 64
 	// fullRateBatch is the least batch size that gets the full learning rate.
@@ -372,7 +372,7 @@ func (r resolver) unlessAveraged(share float64) float64 {
 func (r resolver) ids() (names []string) {
 	for _, f := range r.Data.Fields {
 		n, counted := r.Values[f.Name]
-		if f.Type != "numeric" && !f.Crossed() && f.Statistic+f.Part+f.Sequence == "" && (n > idValues || !counted) {
+		if f.Type != "numeric" && !f.Crossed() && f.Statistic+f.Part+f.Sequence == "" && (n > IDValues || !counted) {
 			names = append(names, f.Name)
 		}
 	}

@@ -22,8 +22,8 @@ const ThresholdTensor = "supernet.thresholds"
 // GateTensor is the name of the dense tensor of the gates, behind the thresholds.
 const GateTensor = "supernet.gates"
 
-// softStart is s at the start: a threshold of 3e-7 (PEP's for MovieLens).
-const softStart = -15
+// SoftStart is s at the start: a threshold of 3e-7 (PEP's for MovieLens).
+const SoftStart = -15
 
 // Shared is how many numbers of the tensor of thresholds belong to one table.
 func (p *Pruning) Shared(dim int) int {
@@ -217,7 +217,7 @@ func (j *Job) thresholds(id, size int) Dense {
 func (j *Job) thresholdTraining() (random.Init, optim.Config) {
 	p := j.Spec.Search.Pruning
 	if p.Kind == Soft {
-		return random.Init{Kind: random.Constant, Scale: softStart},
+		return random.Init{Kind: random.Constant, Scale: SoftStart},
 			optim.Config{Name: optim.Adam, LearningRate: p.LearningRate, WeightDecay: p.Weight}.WithDefaults()
 	}
 	return random.Init{}, optim.Config{Name: optim.SGD, LearningRate: p.LearningRate}

@@ -19,9 +19,9 @@ const (
 	// part of a given batch. A worker exchanges the whole network in every step, however small its lanes are.
 	laneRecords, laneRecordsMin = 1024, 256
 
-	// shardBytes is the size above which a default shard is halved, until a server leads shardsPerServer. A server
+	// shardBytes is the size above which a default shard is halved, until a server leads ShardsPerServer. A server
 	// needs room for the snapshot of one shard, and every shard costs each worker two calls a step.
-	shardBytes, shardsPerServer = 2 << 30, 4
+	shardBytes, ShardsPerServer = 2 << 30, 4
 	// ShardsMax is the most shards that a job can have.
 	ShardsMax = 1024
 )
@@ -63,7 +63,7 @@ func (j *Job) lanesWithin(rows int64, batch int) int {
 // ShardsFor is the default number of shards for so many servers, and tables of so many bytes.
 func ShardsFor(servers int, bytes int64) int {
 	shards := max(leastShards, servers)
-	for each := 2; each <= shardsPerServer && bytes > int64(shards)*shardBytes; each *= 2 {
+	for each := 2; each <= ShardsPerServer && bytes > int64(shards)*shardBytes; each *= 2 {
 		shards = max(shards, each*servers)
 	}
 	return min(shards, ShardsMax)

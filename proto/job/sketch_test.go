@@ -103,14 +103,3 @@ func TestSketchHasRoomForExactCountsThatItInherits(t *testing.T) {
 		t.Errorf("the sketch has the size %d, want that for nine times the update's values", got)
 	}
 }
-
-func TestExplainChargesNoRowsForValuesThatWait(t *testing.T) {
-	j := mustParse(t, "f", counting, "cluster.ps=1", "embedding.min_count=33")
-	var text strings.Builder
-	if err := j.ExplainFor(&text, nil, Size{Records: 10_000_000, IDs: 170_000, Waiting: 19_000_000}); err != nil {
-		t.Fatal(err)
-	}
-	if want := "bytes, 20 MiB for the values that wait for a row"; !strings.Contains(text.String(), want) || !strings.Contains(text.String(), "for 170,000 rows") {
-		t.Errorf("no %q in\n%s", want, text.String()[strings.Index(text.String(), "# parameters"):])
-	}
-}

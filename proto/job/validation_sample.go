@@ -25,16 +25,16 @@ var sampleRule = defaultRule{autoSample,
 	func(r resolver) any {
 		validations := int64(max(1, r.Train.Epochs*r.Train.Monitor.PerEpoch))
 		sample := min(max(sampleLeast, sampleBudget/validations), sampleMost)
-		scored := cmp.Or(r.Valid, r.Data.expectedRecords("valid", r.Records))
+		scored := cmp.Or(r.Valid, r.Data.ExpectedRecords("valid", r.Records))
 		if r.is(kindWarm) && r.Train.FinalStage != nil && r.Data.Holdout.Random() { // its level is fitted on the training records
 			scored = max(scored, r.Records)
 		}
 		return only(scored > sample, sample)
 	}}
 
-// expectedRecords is about the size of the split valid or test, beside so many training records. Where the job does not tell,
+// ExpectedRecords is about the size of the split valid or test, beside so many training records. Where the job does not tell,
 // it is what fathom init would hold out.
-func (d *Data) expectedRecords(split string, train int64) int64 {
+func (d *Data) ExpectedRecords(split string, train int64) int64 {
 	var generated int64
 	var share float64
 	if s := d.Synthetic; s != nil {

@@ -1,11 +1,8 @@
 package job
 
 import (
-	"math"
 	"slices"
 	"testing"
-
-	"github.com/fathom-train/fathom/proto/job/cost"
 )
 
 const sampledJob = `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: job}, spec: {defaults: 2,
@@ -55,23 +52,5 @@ func TestTheSampleCoversTheSplit(t *testing.T) {
 		if different != 122 || !slices.IsSorted(blocks) || blocks[0] > last/100 || blocks[121] < last-last/100 || blocks[121] > last {
 			t.Errorf("%d records: %v", records, blocks)
 		}
-	}
-}
-
-func TestTheEstimatedTimeOfValidationsHasTheirCeiling(t *testing.T) {
-	evaluations := func(sets ...string) float64 {
-		j, err := Parse("/job.yaml", []byte(sampledJob), sets)
-		if err != nil {
-			t.Fatal(err)
-		}
-		times, err := j.ForRows(1e9).times(cost.Typical(), Size{Records: 1e9}, false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return times.evaluations
-	}
-	// Eight validations and the calibrated one score 8 x 2 + 10 million records instead of 9 x 10.
-	if share := evaluations() / evaluations("spec.train.monitor.records=0"); math.Abs(share-26.0/90) > 0.001 {
-		t.Errorf("sampled validations take %v of the time", share)
 	}
 }

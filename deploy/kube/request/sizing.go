@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/cost"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
 
@@ -119,12 +120,12 @@ func cpuForRecords(j *job.Job, records int64) (cpu int, err error) {
 }
 
 // usualStep estimates a step on a default cluster, so that no request depends on the number of pods.
-func usualStep(j *job.Job, records int64, cores int) (job.StepCost, error) {
+func usualStep(j *job.Job, records int64, cores int) (cost.Step, error) {
 	if records > 0 {
 		j = j.ForRows(records)
 	}
 	usual := (&job.Job{}).WithDefaults().Spec.Cluster
-	return j.CostOn(job.Machines{Cores: cores}, usual.Workers, usual.PS, usual.Shards)
+	return cost.StepOf(j, cost.Machines{Cores: cores}, usual.Workers, usual.PS, usual.Shards)
 }
 
 // cpuToKeepUp is the request with which the servers of a default cluster keep its workers busy, by the estimate of a step. It is
@@ -168,10 +169,10 @@ func (f *planner) planSpace(j *job.Job, o *manifest.Options) error {
 	k := j.Spec.Cluster
 	size := f.Size()
 	servers := o.ServersByPool(j)
-	var needs job.Needs
+	var needs cost.Needs
 	// Like the memory, a pool's volumes are planned for all shards, which it may have to take over.
 	volume := func(pool string) (_ string, err error) {
-		needs, err = j.Needs(size, k.Shards, max(servers[pool], k.Replicas), o.Follow != nil)
+		needs, err = cost.NeedsOf(j, size, k.Shards, max(servers[pool], k.Replicas), o.Follow != nil)
 		planned := strconv.FormatInt(max(leastVolume, roundUp(needs.ServerDisk, leastVolume/2))/gib, 10) + "Gi"
 		return cmp.Or(f.o.ServerStorage, f.volumes[pool], planned), err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/explain"
 )
 
 // withRecipe calls test with drawn jobs that have the newest defaults, and with facts about data of many sizes.
@@ -70,7 +71,7 @@ func TestAnExplainedJobTrainsTheSameModel(t *testing.T) {
 		}
 		for _, records := range []int64{0, facts.Records} {
 			var text bytes.Buffer
-			if err := parsed.Explain(&text, given, records); err != nil {
+			if err := explain.Write(&text, parsed, given, job.Size{Records: records}); err != nil {
 				t.Fatal(err)
 			}
 			again, err := job.Parse(j.File, text.Bytes(), nil)

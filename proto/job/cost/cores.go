@@ -59,11 +59,6 @@ func (m Machines) serverCores() int {
 	return m.ServerCores
 }
 
-// Usable is how many times as fast as one core all cores of a worker are, and those of a server, in steps without a pipeline.
-func (m Machines) Usable() (worker, server float64) {
-	return stepLaw.gain(m.Cores), stepLaw.gain(m.serverCores())
-}
-
 // CoresToKeepUp is how many cores a server needs so that its processor takes no longer than that of a worker, but no more
 // than are of use.
 func (s Step) CoresToKeepUp() float64 { return float64(s.law.coresFor(s.ServerCPU / s.working)) }

@@ -2,7 +2,7 @@
 
 package cost
 
-// fitted are the prices that best explain the CPU times in proto/job/testdata/steps.jsonl.
+// fitted are the prices that best explain the CPU times in testdata/steps.jsonl.
 var fitted = Work{
 	Record:   1.57e-06,
 	Weight:   8.5e-11,

@@ -33,7 +33,4 @@ func (w Work) At(p Work) float64 {
 	return worker + server + w.Call*p.Call + w.Section*p.Section + w.Byte*p.Byte
 }
 
-// Prices are the seconds that a core takes, before the Slowdown.
-func (Machines) Prices() Work { return fitted }
-
 func (m Machines) slowdown() float64 { return max(1, m.Slowdown) }

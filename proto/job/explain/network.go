@@ -1,27 +1,28 @@
-package job
+package explain
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
-// ExplainNetwork writes the job's model as a custom network, which can replace spec.model, with the cost of each block.
-// Defaults are those for so many training records; 0: unknown.
-func (j *Job) ExplainNetwork(w io.Writer, records int64) error {
+// Network writes the job's model as a custom network, which can replace spec.model, with the cost of each block.
+// The defaults are those for the given number of training records, which is 0 if it is unknown.
+func Network(w io.Writer, j *job.Job, records int64) error {
 	if s := j.Spec.Data.Synthetic; s != nil {
 		records = s.TrainRows
 	}
-	j, _ = j.marked(nil, records)
-	return j.writeNetwork(w, "  ")
+	return writeNetwork(w, j.Preview(nil, job.Size{Records: records}).Job, "  ")
 }
 
-func (j *Job) writeNetwork(w io.Writer, prefix string) error {
+func writeNetwork(w io.Writer, j *job.Job, prefix string) error {
 	net, err := j.Network()
 	if err != nil {
 		return err
@@ -33,8 +34,8 @@ func (j *Job) writeNetwork(w io.Writer, prefix string) error {
 	if j.Spec.Model.FixedBatchNorm {
 		lines = append(lines, "  fixed_batch_norm: true")
 	}
-	if slices.Contains(j.Spec.Auto, autoFMFields) && len(j.Spec.Model.FMFields) > 0 {
-		lines = append(lines, fmt.Sprintf("  # when the data are read, deepfm keeps only the fields with more than %d values in the block factors", idValues))
+	if j.LeavesOpen("model.fm_fields") && len(j.Spec.Model.FMFields) > 0 {
+		lines = append(lines, fmt.Sprintf("  # when the data are read, deepfm keeps only the fields with more than %d values in the block factors", job.IDValues))
 	}
 	lines = append(lines, "  blocks:  # with the shape of each result and the cost of scoring one record")
 	for _, b := range model.Describe(net) {
@@ -44,10 +45,10 @@ func (j *Job) writeNetwork(w io.Writer, prefix string) error {
 		}
 		cost := b.Shape
 		if b.Parameters > 0 {
-			cost += ", " + group(int64(b.Parameters)) + " parameters"
+			cost += ", " + show.Grouped(int64(b.Parameters)) + " parameters"
 		}
 		if b.FLOPs > 0 {
-			cost += ", " + group(int64(b.FLOPs)) + " FLOPs"
+			cost += ", " + show.Grouped(int64(b.FLOPs)) + " FLOPs"
 		}
 		lines = append(lines, "    - "+text+"  # "+cost)
 	}
@@ -57,8 +58,12 @@ func (j *Job) writeNetwork(w io.Writer, prefix string) error {
 
 // flowYAML writes a value in one line, with quotes only where YAML needs them.
 func flowYAML(v any) (string, error) {
+	encoded, err := json.Marshal(v)
+	if err != nil {
+		return "", err
+	}
 	var root yaml.Node
-	if err := yaml.Unmarshal(encode(v), &root); err != nil {
+	if err := yaml.Unmarshal(encoded, &root); err != nil {
 		return "", err
 	}
 	for todo := []*yaml.Node{&root}; len(todo) > 0; todo = append(todo[1:], todo[0].Content...) {

@@ -1,4 +1,4 @@
-package job
+package explain
 
 import (
 	"fmt"
@@ -6,13 +6,15 @@ import (
 	"math"
 	"strings"
 
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/job/cost"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
-// explainSpeed reports how fast the job would train, what bounds that, and what would make it faster.
-func (j *Job) explainSpeed(w io.Writer, m Machines, records int64) error {
+// writeSpeed reports how fast the job would train, what bounds that, and what would make it faster.
+func writeSpeed(w io.Writer, j *job.Job, m cost.Machines, records int64) error {
 	k := j.Spec.Cluster
-	speed, err := j.CostOn(m, k.Workers, k.PS, k.Shards)
+	speed, err := cost.StepOf(j, m, k.Workers, k.PS, k.Shards)
 	if err != nil {
 		return err
 	}
@@ -22,7 +24,7 @@ func (j *Job) explainSpeed(w io.Writer, m Machines, records int64) error {
 	var gains []string
 	for _, more := range []struct {
 		what                     string
-		machines                 Machines
+		machines                 cost.Machines
 		workers, servers, shards int
 	}{
 		{"twice the workers", m, 2 * k.Workers, k.PS, k.Shards},
@@ -30,7 +32,7 @@ func (j *Job) explainSpeed(w io.Writer, m Machines, records int64) error {
 		{"twice the servers", m, k.Workers, 2 * k.PS, max(k.Shards, 2*k.PS)},
 		{"twice a server's cores", largerServers, k.Workers, k.PS, k.Shards},
 	} {
-		then, err := j.CostOn(more.machines, more.workers, more.servers, more.shards)
+		then, err := cost.StepOf(j, more.machines, more.workers, more.servers, more.shards)
 		if err != nil {
 			return err
 		}
@@ -46,13 +48,13 @@ func (j *Job) explainSpeed(w io.Writer, m Machines, records int64) error {
 	fmt.Fprintf(w, "# CPU time of a step, estimated: %.1f ms on the busiest worker, %.1f ms on the busiest server\n", 1000*speed.WorkerCPU, 1000*speed.ServerCPU)
 	fmt.Fprintf(w, "# assumed: disks that write %.0f MB/s and sync in %.1f ms, and round trips of %.1f ms\n", m.Disk/1e6, 1000*cost.SyncSeconds, 1000*m.RoundTrip)
 	fmt.Fprintf(w, "# disk bandwidth that a server needs at this speed, estimated: %s MB/s\n", threeDigits(math.Ceil(speed.DiskBytes/speed.Seconds/1e6)))
-	fmt.Fprintf(w, "# traffic between all processes, estimated: %s\n", j.trafficText(speed, records))
+	fmt.Fprintf(w, "# traffic between all processes, estimated: %s\n", trafficText(j, speed, records))
 	fmt.Fprintf(w, "# what to add: %s\n", strings.Join(gains, ", or "))
 	return nil
 }
 
 // trafficText has the traffic of all epochs too, if the number of training records is known.
-func (j *Job) trafficText(step StepCost, records int64) string {
+func trafficText(j *job.Job, step cost.Step, records int64) string {
 	perRecord := step.TrafficBytes / float64(j.Spec.Train.BatchSize)
 	text := threeDigits(perRecord) + " bytes a record"
 	if records > 0 {
@@ -73,5 +75,5 @@ func threeDigits(x float64) string {
 	for x/float64(unit) >= 1000 {
 		unit *= 10
 	}
-	return group(unit * int64(math.Round(x/float64(unit))))
+	return show.Grouped(unit * int64(math.Round(x/float64(unit))))
 }

@@ -1,4 +1,4 @@
-package job
+package explain
 
 import (
 	"cmp"
@@ -6,25 +6,26 @@ import (
 	"io"
 	"time"
 
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/job/cost"
 )
 
 // usefulGain is how many times as fast a training must become for twice the workers to be of use.
 const usefulGain = 1.25
 
-// explainTime reports how fast the job would train, how many workers are of use, and how long it all takes. sized says
+// writeTime reports how fast the job would train, how many workers are of use, and how long it all takes. sized says
 // that the rows of the tables are known.
-func (j *Job) explainTime(w io.Writer, size Size, sized bool) error {
+func writeTime(w io.Writer, j *job.Job, size job.Size, sized bool) error {
 	m := cost.Typical()
 	m.Cores = cmp.Or(size.Cores, m.Cores)
 	m.ServerCores = cmp.Or(size.ServerCores, m.Cores)
-	if err := j.explainSpeed(w, m, size.Records); err != nil {
+	if err := writeSpeed(w, j, m, size.Records); err != nil {
 		return err
 	}
-	if err := j.explainWorkers(w, m, size.Records); err != nil || size.Records <= 0 {
+	if err := writeWorkers(w, j, m, size.Records); err != nil || size.Records <= 0 {
 		return err
 	}
-	t, err := j.times(m, size, sized)
+	t, err := times(j, m, size, sized)
 	if err != nil {
 		return err
 	}
@@ -44,15 +45,15 @@ func roughly(seconds float64) string {
 }
 
 // trainingSeconds estimates all steps of a training on so many records, or without records one full batch.
-func (j *Job) trainingSeconds(m Machines, records int64, workers int) (seconds float64, err error) {
-	stages := []BatchStage{{j.Spec.Train.BatchSize, 1}}
+func trainingSeconds(j *job.Job, m cost.Machines, records int64, workers int) (seconds float64, err error) {
+	stages := []job.BatchStage{{j.Spec.Train.BatchSize, 1}}
 	if records > 0 {
 		stages = j.BatchStages(records)
 	}
 	for _, stage := range stages {
 		with := *j
 		with.Spec.Train.BatchSize = stage.Batch
-		step, err := with.CostOn(m, workers, j.Spec.Cluster.PS, j.Spec.Cluster.Shards)
+		step, err := cost.StepOf(&with, m, workers, j.Spec.Cluster.PS, j.Spec.Cluster.Shards)
 		if err != nil {
 			return 0, err
 		}
@@ -61,16 +62,16 @@ func (j *Job) trainingSeconds(m Machines, records int64, workers int) (seconds f
 	return seconds, nil
 }
 
-// explainWorkers reports how many workers are of use, and how long they would train.
-func (j *Job) explainWorkers(w io.Writer, m Machines, records int64) error {
-	alone, err := j.trainingSeconds(m, records, 1)
+// writeWorkers reports how many workers are of use, and how long they would train.
+func writeWorkers(w io.Writer, j *job.Job, m cost.Machines, records int64) error {
+	alone, err := trainingSeconds(j, m, records, 1)
 	if err != nil {
 		return err
 	}
 	useful, seconds := 1, alone
 	for useful < j.Spec.Train.Lanes {
 		more := min(2*useful, j.Spec.Train.Lanes)
-		doubled, err := j.trainingSeconds(m, records, more)
+		doubled, err := trainingSeconds(j, m, records, more)
 		if err != nil {
 			return err
 		}
@@ -91,15 +92,15 @@ func (j *Job) explainWorkers(w io.Writer, m Machines, records int64) error {
 type jobTimes struct{ firstPass, steps, evaluations, checkpoints float64 }
 
 // times estimates them on the job's own cluster. Checkpoints count only if it is sized.
-func (j *Job) times(m Machines, size Size, sized bool) (t jobTimes, err error) {
+func times(j *job.Job, m cost.Machines, size job.Size, sized bool) (t jobTimes, err error) {
 	records := size.Records
 	d := &j.Spec.Data
 	k := j.Spec.Cluster
-	c, err := j.costs(k.Workers, k.PS, k.Shards)
+	c, err := cost.Of(j, k.Workers, k.PS, k.Shards)
 	if err != nil {
 		return t, err
 	}
-	held := map[string]int64{"valid": d.expectedRecords("valid", records), "test": d.expectedRecords("test", records)}
+	held := map[string]int64{"valid": d.ExpectedRecords("valid", records), "test": d.ExpectedRecords("test", records)}
 	all := records + held["valid"] + held["test"]
 	readers := k.Workers
 	if records <= d.ShuffleWindowRows { // each worker reads everything
@@ -107,7 +108,7 @@ func (j *Job) times(m Machines, size Size, sized bool) (t jobTimes, err error) {
 	}
 	t.firstPass = cost.FirstPass(c, m, all, readers)
 
-	if t.steps, err = j.trainingSeconds(m, records, k.Workers); err != nil {
+	if t.steps, err = trainingSeconds(j, m, records, k.Workers); err != nil {
 		return t, err
 	}
 	if final := j.Spec.Train.FinalStage; final != nil {
@@ -131,7 +132,7 @@ func (j *Job) times(m Machines, size Size, sized bool) (t jobTimes, err error) {
 	}
 	validations := j.Spec.Train.Epochs * j.Spec.Train.Monitor.PerEpoch
 	score(validations, monitored, held["valid"], spread && d.Holdout.Validates())
-	if monitored < held["valid"] || j.Spec.Calibration.Method == CalibrationPlatt {
+	if monitored < held["valid"] || j.Spec.Calibration.Method == job.CalibrationPlatt {
 		score(1, held["valid"], held["valid"], spread && d.Holdout.Validates())
 	}
 	tests := 1
@@ -150,13 +151,13 @@ func (j *Job) times(m Machines, size Size, sized bool) (t jobTimes, err error) {
 	if err != nil {
 		return t, err
 	}
-	t.checkpoints = float64(j.awaitedCheckpoints() * cost.Checkpoint(c, m, whole.Rows+whole.Counts+whole.Dense, k.PS))
+	t.checkpoints = float64(awaitedCheckpoints(j) * cost.Checkpoint(c, m, whole.Rows+whole.Counts+whole.Dense, k.PS))
 	return t, nil
 }
 
 // awaitedCheckpoints is for how many checkpoints of the final size the job stands still, if every validation is the best so far.
 // Periodic ones are written beside the training.
-func (j *Job) awaitedCheckpoints() (n float64) {
+func awaitedCheckpoints(j *job.Job) (n float64) {
 	t := &j.Spec.Train
 	final := len(j.FinalSplits()) > 0
 	switch {

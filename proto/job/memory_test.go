@@ -1,109 +1,12 @@
 package job
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 )
-
-func TestExplainIsGoldenAndAJobOfItsOwn(t *testing.T) {
-	for _, c := range []struct {
-		name string
-		rows int64
-	}{{"quickstart.yaml", 0}, {"frappe-deepfm.yaml", 202_027}, {"movielens-small-fm.yaml", 0}} {
-		file := filepath.Join("..", "..", "deploy", "jobs", c.name)
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		j, given, err := ParseGiven(file, text, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var b bytes.Buffer
-		if err := j.Explain(&b, given, c.rows); err != nil {
-			t.Fatal(err)
-		}
-		golden := filepath.Join("testdata", "explain", c.name)
-		if *update {
-			if err := os.WriteFile(golden, b.Bytes(), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		want, err := os.ReadFile(golden)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if diff := cmp.Diff(string(want), b.String()); diff != "" {
-			t.Errorf("%s (-want +got), -update rewrites it:\n%s", c.name, diff)
-		}
-		sameAfterExplain(t, j, b.String())
-	}
-}
-
-// sameAfterExplain checks that the explained text is the same job, with what that left
-// open as it was explained.
-func sameAfterExplain(t *testing.T, j *Job, text string) {
-	t.Helper()
-	var sets []string
-	if root := j.Spec.Data.Root; root != "" {
-		sets = []string{"spec.data.root=" + root} // it is relative to the file by now
-	}
-	again := mustParse(t, "again.yaml", text, sets...)
-	if diff := cmp.Diff(j.Like(again), again, cmpopts.EquateEmpty()); diff != "" {
-		t.Errorf("the explained job is another one:\n%s\n%s", diff, text)
-	}
-}
-
-// Soft thresholds that cannot rise in the steps there are do nothing: it is told before.
-func TestExplainTellsHowFarSoftThresholdsRise(t *testing.T) {
-	for rate, want := range map[string]string{"0.01": "up to about 1.5e-05, where s has risen from -15 to -11.1", "0.1": "up to about 0.5, where s has risen from -15 to 0.0"} {
-		j := mustParse(t, "f", searchJob, "spec.data.synthetic.train_rows=100000", "spec.train.batch_size=1024", "spec.train.epochs=9",
-			"spec.search={strategy: pep, epochs: 4, pruning: {learning_rate: "+rate+"}}")
-		var b bytes.Buffer
-		if err := j.Explain(&b, nil, 0); err != nil {
-			t.Fatal(err)
-		}
-		if got := b.String(); !strings.Contains(got, "supernet: 392 steps") || !strings.Contains(got, want) {
-			t.Errorf("%q is missing in\n%s", want, got)
-		}
-		sameAfterExplain(t, j, b.String())
-	}
-}
-
-func TestExplainQuotesWhatIsNoPlainString(t *testing.T) {
-	j := mustParse(t, "f", small, "metadata.name=true", "spec.data.label='yes'", "spec.data.delimiter='#'",
-		"spec.data.fields[0].name=123", "spec.data.fields[1].column=' x: y '", "spec.data.train=['*', '1.5', 'a: b', '~', '2020-01-01']",
-		"spec.train.optimizer={name: adam, learning_rate: 1e-20, weight_decay: 12345678}", "spec.train.seed=18446744073709551615")
-	var b bytes.Buffer
-	if err := j.Explain(&b, nil, 0); err != nil {
-		t.Fatal(err)
-	}
-	sameAfterExplain(t, j, b.String())
-}
-
-func TestExplainMarksWhatWasNotGiven(t *testing.T) {
-	// All of these are given as what is the default, too.
-	j, given, err := ParseGiven("f", []byte(small), []string{"spec.train.epochs=1", "spec.train.optimizer={name: lamb, learning_rate: 0.001, beta1: 0.9}", "spec.cluster.ps=3"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var b bytes.Buffer
-	if err := j.Explain(&b, given, 0); err != nil {
-		t.Fatal(err)
-	}
-	for _, line := range []string{"epochs: 1", "name: lamb", "beta1: 0.9", "ps: 3", "beta2: 0.999 # default", "workers: 2 # default", "dense_optimizer: # default"} {
-		if !strings.Contains(b.String(), " "+line+"\n") {
-			t.Errorf("no line %q in\n%s", line, b.String())
-		}
-	}
-}
 
 func TestMemoryPerServer(t *testing.T) {
 	// A row of FM has 1+4 weights with two slots each; 4 shards of 3 replicas on

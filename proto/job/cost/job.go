@@ -1,45 +1,41 @@
-package job
+package cost
 
 import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
-	"github.com/fathom-train/fathom/proto/job/cost"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
 )
 
-// Machines are the speeds that an estimate assumes, and StepCost is the estimate.
-type (
-	Machines = cost.Machines
-	StepCost = cost.Step
-)
-
-// Cost estimates a step of the job on so many workers, servers and shards, with typical machines (docs/scaling.md).
-// The job must be valid.
-func (j *Job) Cost(workers, servers, shards int) (StepCost, error) {
-	return j.CostOn(cost.Typical(), workers, servers, shards)
-}
-
-// CostOn is Cost with other machines.
-func (j *Job) CostOn(m Machines, workers, servers, shards int) (StepCost, error) {
-	c, err := j.costs(workers, servers, shards)
+// StepOf estimates a step of a job on a cluster of a given size (docs/scaling.md). The job must be valid.
+func StepOf(j *job.Job, m Machines, workers, servers, shards int) (Step, error) {
+	c, err := Of(j, workers, servers, shards)
 	if err != nil {
-		return StepCost{}, err
+		return Step{}, err
 	}
-	return cost.Estimate(c, m, workers, servers), nil
+	return Estimate(c, m, workers, servers), nil
 }
 
-// costs returns what the estimates need to know of the job on such a cluster.
-func (j *Job) costs(workers, servers, shards int) (cost.Job, error) {
+// UsesRelays reports whether all servers add up and serve the job's dense tensors, and not each tensor's own shard. That does not
+// change the model.
+func UsesRelays(j *job.Job) bool {
+	k := j.Spec.Cluster
+	c, err := Of(j, k.Workers, k.PS, k.Shards)
+	return err == nil && c.Weights > 0 && c.Relayed // a job whose tables cannot be formed fails elsewhere
+}
+
+// Of returns what the estimates need to know of a job on a cluster of a given size.
+func Of(j *job.Job, workers, servers, shards int) (Job, error) {
 	tables, err := j.Tables()
 	if err != nil {
-		return cost.Job{}, err
+		return Job{}, err
 	}
 	dense, err := j.Dense()
 	if err != nil {
-		return cost.Job{}, err
+		return Job{}, err
 	}
-	c := cost.Job{Batch: j.Spec.Train.BatchSize, Lanes: j.Spec.Train.Lanes, Shards: shards, Replicas: min(j.Spec.Cluster.Replicas, servers), Depth: j.Depth(),
+	c := Job{Batch: j.Spec.Train.BatchSize, Lanes: j.Spec.Train.Lanes, Shards: shards, Replicas: min(j.Spec.Cluster.Replicas, servers), Depth: j.Depth(),
 		Fields: j.Spec.Data.TypicalValues(), Apart: !j.AddsLanes(), Reduces: j.Reduces(), RoundsRows: j.RoundsRows()}
 	for _, t := range tables { // every row is taken to be as wide as the widest
 		width := 0
@@ -68,6 +64,6 @@ func (j *Job) costs(workers, servers, shards int) (cost.Job, error) {
 	c.Tables = len(j.Spec.Data.ResolvedFields()) // long tails get a min_count, and with it a table for each field
 	c.ShardBytes = slices.Max(bytes)
 	c.Unlogged = shards == 1 && c.Replicas == 1 && !j.Async()
-	c.Relayed = cost.RelaysGain(c, workers, servers)
+	c.Relayed = RelaysGain(c, workers, servers)
 	return c, nil
 }
