@@ -19,6 +19,7 @@ kind: TrainingJob
 metadata:
   name: day
 spec:
+  defaults: none
   data:
     format: synthetic
     synthetic: {train_rows: 10240, numeric: 2, categorical: 4, vocabulary: 2000, seed: 7}

@@ -20,6 +20,7 @@ const gatedJob = `apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: clicks}
 spec:
+  defaults: none
   data:
     format: csv
     train: ["day*.csv"]

@@ -18,6 +18,7 @@ const walkJob = `apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: walk}
 spec:
+  defaults: none
   data:
     format: csv
     train: [day*.csv]

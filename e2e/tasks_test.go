@@ -22,6 +22,7 @@ const shopJob = `apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: shop}
 spec:
+  defaults: none
   data:
     format: csv
     train: [day1.csv]

@@ -85,7 +85,7 @@ func TestAsyncSurvivesKills(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "small.yaml", smallJob)
-	r := start(t, nil, "run", job, "--set", "spec.train.mode=async", "--set", "spec.train.staleness=2", "--set", "spec.checkpoint.every_steps=10")
+	r := start(t, nil, "run", job, "--set", "spec.train.mode=async", "--set", "spec.train.pipeline_depth=null", "--set", "spec.train.staleness=2", "--set", "spec.checkpoint.every_steps=10")
 	leader, _ := r.HeldPast(20, limit)
 	r.Signal(syscall.SIGKILL, leader, r.Children("worker")[0])
 	r.HeldWithCheckpoint(50, limit)

@@ -11,7 +11,7 @@ import (
 
 // A row takes what fathom job explain says: no more, and not much less.
 func TestRowsTakeTheMemoryThatIsForetold(t *testing.T) {
-	j, err := job.Parse("memory.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: m}, spec: {
+	j, err := job.Parse("memory.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: m}, spec: {defaults: none, 
 		data: {format: synthetic, synthetic: {train_rows: 1000, categorical: 2, vocabulary: 10}},
 		model: {name: fm, embedding_dim: 16}, train: {batch_size: 100, optimizer: {name: adam}}}}`), nil)
 	if err != nil {

@@ -173,6 +173,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: small}
 spec:
+  defaults: none
   data:
     format: synthetic
     synthetic: {train_rows: 1000, valid_rows: 0, test_rows: 300, numeric: 1, categorical: 2, vocabulary: 50}
@@ -282,6 +283,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: bad}
 spec:
+  defaults: none
   data: {format: csv, train: [`+path+`], fields: [{name: a}]}
   model: {name: lr}
 `), nil)

@@ -42,6 +42,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: trained}
 spec:
+  defaults: none
   data:
     format: synthetic
     synthetic: {train_rows: 1500, valid_rows: 200, test_rows: 1200, numeric: 2, categorical: 4, vocabulary: 2000, zipf: 0.9, seed: 3}

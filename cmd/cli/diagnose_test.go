@@ -51,7 +51,7 @@ func TestDiagnoseData(t *testing.T) {
 func TestDiagnoseModels(t *testing.T) {
 	t.Parallel()
 	data := toldByPage(t)
-	j, err := job.Parse("job.json", []byte(`{"apiVersion":"fathom.dev/v1alpha1","kind":"TrainingJob","metadata":{"name":"clicks"},"spec":{
+	j, err := job.Parse("job.json", []byte(`{"apiVersion":"fathom.dev/v1alpha1","kind":"TrainingJob","metadata":{"name":"clicks"},"spec": {"defaults": "none", 
 "data":{"format":"csv","train":["clicks.csv"],"label":"clicked","fields":[{"name":"page"},{"name":"color"}]},"model":{"name":"fm"}}}`), nil)
 	if err != nil {
 		t.Fatal(err)

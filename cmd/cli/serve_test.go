@@ -52,6 +52,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: clicks}
 spec:
+  defaults: none
   data:
     format: csv
     train: [clicks.csv]

@@ -7,7 +7,7 @@ kind: TrainingJob
 metadata:
   name: frappe-deepfm-lamb
 spec:
-  defaults: none  # so that nothing is added to the recipe
+  defaults: none  # nothing is added to the recipe, whose scores were measured with version 1 of the optimizers
   data:
     root: .
     format: csv
@@ -33,6 +33,7 @@ spec:
     batch_norm: true
     dropout: 0.2
   train:
+    bias_init: -0.6873207  # the log-odds of the positives
     epochs: 100
     batch_size: 4096
     lanes: 2
@@ -42,7 +43,7 @@ spec:
     plateau: {factor: 0.1}
     early_stopping: {patience: 2}
     restore_best: true
-    optimizer: {name: lamb, learning_rate: 0.0032, trust_floor: 1, trust_max: 0.5, coupled: true, weight_decay: 0.05}
+    optimizer: {name: lamb, learning_rate: 0.0032, trust_floor: 1, trust_max: 0.5, coupled: true, weight_decay: 0.05, version: 1}
     dense_optimizer: {name: lamb, learning_rate: 0.015, trust_floor: 1, trust_max: 0.1}
     embedding_init: {kind: normal, scale: 0.0001}
   calibration: {method: platt}

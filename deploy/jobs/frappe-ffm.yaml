@@ -9,7 +9,7 @@ kind: TrainingJob
 metadata:
   name: frappe-ffm
 spec:
-  defaults: none  # so that nothing is added to the recipe
+  defaults: none  # nothing is added to the recipe, whose scores were measured with version 1 of the optimizers
   data:
     root: .
     format: csv
@@ -42,7 +42,7 @@ spec:
     plateau: {factor: 0.1}
     early_stopping: {patience: 2}
     restore_best: true
-    optimizer: {name: adam, learning_rate: 0.001, weight_decay: 0.000001}
+    optimizer: {name: adam, learning_rate: 0.001, weight_decay: 0.000001, version: 1}
     dense_optimizer: {name: adam, learning_rate: 0.001, weight_decay: 0.000001}
     embedding_init: {kind: normal, scale: 0.0001}
   calibration: {method: platt}

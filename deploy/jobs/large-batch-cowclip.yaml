@@ -5,7 +5,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: large-batch-cowclip}
 spec:
-  defaults: none  # so that nothing is added to the recipe
+  defaults: none  # nothing is added to the recipe, whose scores were measured with version 1 of the optimizers
   data:
     format: synthetic
     synthetic: {train_rows: 2000000, valid_rows: 200000, test_rows: 200000, numeric: 4, categorical: 12, vocabulary: 5000, seed: 5}
@@ -17,8 +17,10 @@ spec:
     scale_rule: cowclip
     restore_best: true
     lanes: 4
+    pipeline_depth: 1
+    bias_init: -0.9630092  # the log-odds of the positives
     seed: 1
-    optimizer: {name: cowclip, learning_rate: 0.01, clip_floor: 0.001, weight_decay: 1e-7, schedule: linear, decay_steps: 39060}
+    optimizer: {name: cowclip, learning_rate: 0.01, clip_floor: 0.001, weight_decay: 1e-7, schedule: linear, decay_steps: 39060, version: 1}
     dense_optimizer: {name: adam, learning_rate: 0.001, warmup_steps: 600, schedule: linear, decay_steps: 39060}
     embedding_init: {kind: normal, scale: 0.05}
   cluster: {workers: 1, ps: 1, replicas: 1, shards: 2}

@@ -5,7 +5,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: large-batch-lamb}
 spec:
-  defaults: none  # so that nothing is added to the recipe
+  defaults: none  # nothing is added to the recipe, whose scores were measured with version 1 of the optimizers
   data:
     format: synthetic
     synthetic: {train_rows: 2000000, valid_rows: 200000, test_rows: 200000, numeric: 4, categorical: 12, vocabulary: 5000, seed: 5}
@@ -17,9 +17,11 @@ spec:
     scale_rule: lamb
     restore_best: true
     lanes: 4
+    pipeline_depth: 1
+    bias_init: -0.9630092  # the log-odds of the positives
     seed: 1
     # Rows 0.1 and network 0.08 after scaling, trust ratios up to 0.1.
-    optimizer: {name: lamb, learning_rate: 0.0125, trust_floor: 0.1, trust_max: 0.1, coupled: true, weight_decay: 6.4e-6, warmup_steps: 31, schedule: linear, decay_steps: 37696}
+    optimizer: {name: lamb, learning_rate: 0.0125, trust_floor: 0.1, trust_max: 0.1, coupled: true, weight_decay: 6.4e-6, warmup_steps: 31, schedule: linear, decay_steps: 37696, version: 1}
     dense_optimizer: {name: lamb, learning_rate: 0.01, trust_floor: 1, trust_max: 0.1, warmup_steps: 31, schedule: linear, decay_steps: 37696}
     embedding_init: {kind: normal, scale: 0.05}
   cluster: {workers: 1, ps: 1, replicas: 1, shards: 2}

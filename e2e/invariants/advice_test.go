@@ -144,6 +144,7 @@ func (w *trial) job(t *testing.T) string {
 kind: TrainingJob
 metadata: {name: advised}
 spec:
+  defaults: none
   data: {format: csv, root: %q, train: [train.csv], fields: [%s]}
   model: {%s}
   embedding: {%s}

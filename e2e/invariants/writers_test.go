@@ -29,6 +29,7 @@ func trainOn(t *testing.T, file string, args ...string) (workdir string) {
 kind: TrainingJob
 metadata: {name: written}
 spec:
+  defaults: none
   data:
     format: %s
     train: [%q]

@@ -103,6 +103,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: small}
 spec:
+  defaults: none
   data:
     format: synthetic
     synthetic: {train_rows: 20000, valid_rows: 3000, test_rows: 3000, numeric: 3, categorical: 6, vocabulary: 2000, seed: 5}
@@ -110,6 +111,7 @@ spec:
   train:
     epochs: 2
     batch_size: 512
+    pipeline_depth: 1
     seed: 7
     optimizer: {name: lamb, learning_rate: 0.01, trust_floor: 0.1}
     embedding_init: {kind: normal, scale: 0.01}

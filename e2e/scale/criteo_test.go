@@ -52,6 +52,7 @@ func criteoJob(root string) string {
 kind: TrainingJob
 metadata: {name: criteo}
 spec:
+  defaults: none
   data: {format: parquet, root: %q, train: ["train-*.parquet"], fields: [%s]}
   model: {name: deepfm, embedding_dim: 16, hidden: [400, 400, 400]}
   train: {epochs: 1, optimizer: {name: adam, learning_rate: 0.001}}

@@ -20,6 +20,7 @@ func growing(t *testing.T, name string, records int) string {
 kind: TrainingJob
 metadata: {name: %s}
 spec:
+  defaults: none
   data: {format: synthetic, synthetic: {train_rows: %d, numeric: 0, categorical: 2, vocabulary: 1000000, zipf: 0.5, teacher_dim: 1}}
   model: {name: fm, embedding_dim: 256}
   train: {epochs: 1, batch_size: 64, lanes: 2, optimizer: {name: adam, learning_rate: 0.001}}

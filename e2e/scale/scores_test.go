@@ -23,6 +23,7 @@ func TestEvaluationTakesBoundedMemory(t *testing.T) {
 kind: TrainingJob
 metadata: {name: scores}
 spec:
+  defaults: none
   data: {format: synthetic, synthetic: {train_rows: 100000, valid_rows: %d, categorical: 2, vocabulary: 1000}}
   model: {name: lr}
   train: {epochs: 1, batch_size: 4096, optimizer: {name: adam, learning_rate: 0.01}}

@@ -51,7 +51,6 @@ var storedOnly = []string{
 	"spec.embedding.selector.clusters",
 	"spec.embedding.selector.hidden",
 	"spec.train.new_row_boost",
-	"spec.train.optimizer.version",
 	"spec.train.optimizer.warm",
 	"spec.from.state_hash",
 }

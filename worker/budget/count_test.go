@@ -33,7 +33,7 @@ func TestCountingSplitsATableThatTheDataAccountFor(t *testing.T) {
 		}
 		return os.WriteFile(filepath.Join(root, "train.csv"), text, 0o600)
 	}
-	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: counted}, spec: {
+	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: counted}, spec: {defaults: none, 
 data: {format: csv, train: [train.csv], fields: [{name: user}, {name: item}, {name: rate, cross: [user], statistic: target}]},
 model: {name: fm}, train: {batch_size: 1000, embedding_init: {kind: normal, scale: 0.3}}}}`), []string{"spec.data.root=" + root})
 	must(err, write(500))

@@ -24,7 +24,7 @@ func randomModel(t *testing.T) (model, root string) {
 	for i := range 2400 {
 		text = fmt.Appendf(text, "%d,u%d,i%d\n", i%7%2, i%800, i%7)
 	}
-	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: random}, spec: {
+	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: random}, spec: {defaults: none, 
 data: {format: csv, train: [train.csv], fields: [{name: user}, {name: item}]}, embedding: {tables: per_field},
 model: {name: fm, embedding_dim: 8}, train: {embedding_init: {kind: normal, scale: 0.5}}}}`), []string{"data.root=" + root})
 	if err := errors.Join(err, os.WriteFile(filepath.Join(root, "train.csv"), text, 0o600)); err != nil {

@@ -29,7 +29,7 @@ func TestTheJudgedKeysIncludeTheCatalog(t *testing.T) {
 		choices, items = fmt.Appendf(choices, "u%d,i%d\n", i%9, i%20), fmt.Appendf(items, "i%d\n", i)
 	}
 	must(os.WriteFile(filepath.Join(root, "train.csv"), choices, 0o600), os.WriteFile(filepath.Join(root, "items.csv"), items, 0o600))
-	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: towers}, spec: {
+	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: towers}, spec: {defaults: none, 
 data: {format: csv, train: [train.csv], catalog: [items.csv], fields: [{name: user}, {name: item}], tasks: [{name: next, type: retrieval, item: [item]}]}}}`),
 		[]string{"spec.data.root=" + root})
 	must(err)

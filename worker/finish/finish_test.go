@@ -30,7 +30,7 @@ func TestARemoteTaskOfAnUnknownKindIsRefused(t *testing.T) {
 func done(t *testing.T, sets ...string) *Model {
 	t.Helper()
 	j, err := job.Parse(filepath.Join(t.TempDir(), "job.yaml"), []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: tiny},
-spec: {data: {format: csv, train: [a.csv], valid: [b.csv], fields: [{name: user}]}, model: {name: fm}}}`), sets)
+spec: {defaults: none, data: {format: csv, train: [a.csv], valid: [b.csv], fields: [{name: user}]}, model: {name: fm}}}`), sets)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,6 +28,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: bench}
 spec:
+  defaults: none
   data:
     format: synthetic
     synthetic: {train_rows: 40960, valid_rows: 100, test_rows: 100, numeric: 13, categorical: 26, vocabulary: 1000, seed: 3}

@@ -31,7 +31,7 @@ func (c computedRows) Pull(_ context.Context, _ uint64, rows []client.Rows, _ []
 }
 
 func TestCachedRowsGiveTheSameScoresInBoundedMemory(t *testing.T) {
-	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: cached}, spec: {
+	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: cached}, spec: {defaults: none, 
 data: {format: csv, train: [a.csv], fields: [{name: a}, {name: b}, {name: c}, {name: d, unused: true}, {name: e, statistic: target}]},
 embedding: {tables: per_field, fields: [{name: b, method: hash, buckets: 50, width: 3}, {name: c, method: none}]}, model: {name: fm}}}`), nil)
 	if err != nil {

@@ -12,7 +12,7 @@ func TestLongHistoriesAreScoredByFewerThreads(t *testing.T) {
 	defer parallel.SetThreads(parallel.Threads())
 	parallel.SetThreads(96)
 	threads := func(events int) int {
-		j, err := job.Parse("job.yaml", fmt.Appendf(nil, `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: j}, spec: {
+		j, err := job.Parse("job.yaml", fmt.Appendf(nil, `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: j}, spec: {defaults: none, 
 data: {format: csv, train: [a.csv], fields: [{name: user}, {name: item}, {name: seen, sequence: history, share: item, separator: "|"}]},
 model: {name: deepfm, hidden: [64], embedding_dim: 32, history: din, history_length: %d}}}`, events), nil)
 		if err != nil {

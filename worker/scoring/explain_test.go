@@ -36,6 +36,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: m}
 spec:
+  defaults: none
   data: {format: jsonl, train: [train.jsonl], fields: [%s], dense: [{name: look, size: 2}]}
   model: {name: deepfm, embedding_dim: 4, hidden: [8]}
   train: {embedding_init: {kind: normal, scale: 0.3}}`, strings.Join(fields, ", ")), nil))

@@ -38,6 +38,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: m}
 spec:
+  defaults: none
   data: {format: jsonl, train: [train.jsonl], fields: [{name: id}, {name: price, type: numeric}, {name: tags, column: page.tags, separator: "|"}]}
   model: {name: deepfm, embedding_dim: 4, hidden: [8]}`), nil))
 	v, records := must(request.NewValues(j.Spec.Data)), new(request.Records)

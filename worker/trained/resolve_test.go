@@ -15,7 +15,7 @@ import (
 
 func TestALocationStandsForItsModelOrSaysWhatToDo(t *testing.T) {
 	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: tiny},
-spec: {data: {format: csv, train: [a.csv], fields: [{name: user}]}, model: {name: lr}}}`), nil)
+spec: {defaults: none, data: {format: csv, train: [a.csv], fields: [{name: user}]}, model: {name: lr}}}`), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

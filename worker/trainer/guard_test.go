@@ -38,6 +38,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: extreme}
 spec:
+  defaults: none
   data: {format: csv, train: [`+path+`], max_bad_records: 1, fields: [{name: age}, {name: price, type: numeric}]}
   model: `+model+`
   train: {batch_size: 32, lanes: 2}

@@ -22,7 +22,11 @@ func TestEveryModelKeepsItsHash(t *testing.T) {
 	for line := range strings.Lines(string(text)) {
 		want, sets, _ := strings.Cut(strings.TrimSpace(line), "\t")
 		small := []string{"spec.data.synthetic.train_rows=400", "spec.train.batch_size=150", "spec.train.lanes=2", "spec.train.bias_init=-0.5"}
-		j := parse(t, append(small, strings.Split(sets, "; ")...)...)
+		all := append(small, strings.Split(sets, "; ")...)
+		if !strings.Contains(sets, "version") { // stored jobs still train with the first version
+			all = append(all, "spec.train.optimizer.version=1")
+		}
+		j := parse(t, all...)
 		pinned[j.Spec.Model.Name] = true
 		if got := fingerprint(t, newCluster(t, j, 1)); got != want {
 			t.Errorf("want %s, got\n%s\t%s", want, got, sets)

@@ -56,7 +56,7 @@ func TestEveryRecordIsCountedOnce(t *testing.T) {
 	sets, byShop, byTag := shops(t)
 	for _, more := range [][]string{
 		{"spec.train.clip_norm=0.01", "spec.train.noise_scale=1", "spec.embedding.tables=per_field"},
-		{"spec.train.mode=async", "spec.train.transfer=bf16", "spec.embedding.precision=int4"},
+		{"spec.train.mode=async", "spec.train.pipeline_depth=null", "spec.train.transfer=bf16", "spec.embedding.precision=int4"},
 		{"spec.embedding.expire_steps=13", "spec.data.shuffle_window_rows=1024", "spec.data.shuffle_version=2"},
 	} {
 		c := newCluster(t, parse(t, append(append(sets, shopStatistics), more...)...), 3)

@@ -30,6 +30,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: small}
 spec:
+  defaults: none
   data:
     format: synthetic
     synthetic: {train_rows: 3000, valid_rows: 600, test_rows: 600, numeric: 2, categorical: 4, vocabulary: 500, seed: 3}
@@ -37,6 +38,7 @@ spec:
   train:
     epochs: 2
     batch_size: 512
+    pipeline_depth: 1
     lanes: 4
     seed: 11
     optimizer: {name: lamb, learning_rate: 0.01, trust_floor: 0.1}
@@ -390,7 +392,7 @@ func TestAsyncLearnsAndSurvivesItsWorkers(t *testing.T) {
 	strict := trained(t, "spec.train.epochs=6")
 	want := auc(t, strict)
 	for _, staleness := range []int{0, 3} {
-		c := newCluster(t, parse(t, "spec.train.epochs=6", "spec.train.mode=async", fmt.Sprintf("spec.train.staleness=%d", staleness)), 3)
+		c := newCluster(t, parse(t, "spec.train.epochs=6", "spec.train.mode=async", "spec.train.pipeline_depth=null", fmt.Sprintf("spec.train.staleness=%d", staleness)), 3)
 		ctx, cancel := context.WithCancel(context.Background())
 		var once sync.Once
 		interrupted := make(chan error, 1)

@@ -93,6 +93,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: j}
 spec:
+  defaults: none
   data:
     format: csv
     train: [train.csv]

@@ -36,7 +36,7 @@ func manyRecords(t *testing.T) (*trained.Models, job.Data, *dataset.Batch) {
 	if err := os.WriteFile(filepath.Join(dir, "records.csv"), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	j, err := job.Parse(filepath.Join(dir, "job.yaml"), []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: j}, spec: {
+	j, err := job.Parse(filepath.Join(dir, "job.yaml"), []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: j}, spec: {defaults: none, 
 data: {format: csv, train: [train.csv], fields: [{name: user}, {name: page}, {name: site}]}, model: {name: deepfm, hidden: [8], embedding_dim: 4}}}`), nil)
 	if err != nil {
 		t.Fatal(err)

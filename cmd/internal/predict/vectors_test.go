@@ -56,6 +56,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: j}
 spec:
+  defaults: none
   data: {format: csv, train: [train.csv], fields: [{name: user}, {name: page}]}
   model: {name: fm, embedding_dim: 2}
 `), nil)

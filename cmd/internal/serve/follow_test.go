@@ -76,7 +76,7 @@ func publish(t *testing.T, place, name string, step uint64, p float64) string {
 // write writes the artifact of a model, whose scores all are p, to a directory.
 func write(t *testing.T, dir, name string, m constant, p float64) {
 	t.Helper()
-	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: clicks-`+name+`}, spec: {model: {name: lr},
+	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: clicks-`+name+`}, spec: {defaults: none, model: {name: lr},
 data: {format: csv, train: [train.csv], fields: [{name: page}]}}}`), nil)
 	if err != nil {
 		t.Fatal(err)

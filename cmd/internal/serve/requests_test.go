@@ -27,7 +27,7 @@ import (
 // clicks answers with a model of a user, tags and an age until the test ends.
 func clicks(tb testing.TB, sets ...string) *Server {
 	tb.Helper()
-	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: clicks}, spec: {model: {name: fm, embedding_dim: 2},
+	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: clicks}, spec: {defaults: none, model: {name: fm, embedding_dim: 2},
 data: {format: csv, train: [t.csv], fields: [{name: user}, {name: tags, separator: "|"}, {name: age, type: numeric}]}}}`), sets)
 	if err != nil {
 		tb.Fatal(err)

@@ -38,7 +38,7 @@ func teacherOf(t *testing.T, network, data string) *Teacher {
 		records = fmt.Appendf(records, "%d,%d,k%d,%d,%d,x,%d,%d %d\n", r.IntN(2), r.IntN(9), r.IntN(3), a, a, r.IntN(9), r.IntN(9), r.IntN(9))
 	}
 	must(0, errors.Join(os.WriteFile(dir+"/a.csv", records, 0o600), os.WriteFile(dir+"/items.csv", catalog, 0o600)))
-	j := must(job.Parse("job", fmt.Appendf(nil, `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: x}, spec: {
+	j := must(job.Parse("job", fmt.Appendf(nil, `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: x}, spec: {defaults: none, 
   data: {format: csv, root: %q, train: [a.csv], valid: [a.csv], %s fields: [{name: a}, {name: copy}, {name: one}, {name: item},
     {name: past, separator: " ", share: item, sequence: past}, {name: rate, cross: [a], statistic: count}]},
   model: {%s}, embedding: {tables: per_field}, train: {batch_size: 64}}}`, dir, data, network), nil))

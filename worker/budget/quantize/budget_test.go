@@ -79,7 +79,7 @@ func TestHeadsHoldWhatRoundingTakes(t *testing.T) {
 	}
 }
 
-const modelJob = `{"apiVersion":"fathom.dev/v1alpha1","kind":"TrainingJob","metadata":{"name":"rounded"},"spec":{
+const modelJob = `{"apiVersion":"fathom.dev/v1alpha1","kind":"TrainingJob","metadata":{"name":"rounded"},"spec": {"defaults": "none", 
 "data":{"format":"csv","train":["train.csv"],"fields":[{"name":"user"},{"name":"item"},{"name":"constant"}]},
 "model":{"name":"deepfm","embedding_dim":6,"hidden":[12,12,5]},
 "train":{"seed":3,"optimizer":{"name":"adam","learning_rate":0.001},"embedding_init":{"kind":"normal","scale":0.5}}}}`

@@ -27,7 +27,7 @@ func TestAddInts(t *testing.T) {
 
 func compareInts(t *testing.T) {
 	t.Helper()
-	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: m}, spec: {
+	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: m}, spec: {defaults: none, 
 data: {format: csv, train: [train.csv], fields: [{name: id}, {name: again, column: id}, {name: list, separator: "|"}, {name: price, type: numeric}]},
 model: {name: fm}}}`), nil)
 	if err != nil {

@@ -28,6 +28,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: m}
 spec:
+  defaults: none
   data: {format: csv, train: [train.csv], fields: [`+strings.Join(list, ", ")+`]}
   model: `+of), nil)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // they are in memory once.
 func TestForetoldMemory(t *testing.T) {
 	for _, set := range []string{"spec.model.embedding_dim=4", "spec.model.embedding_dim=32", "spec.embedding.precision=f8"} {
-		j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: m}, spec: {
+		j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: m}, spec: {defaults: none, 
 data: {format: csv, train: [train.csv], fields: [{name: id}]}, model: {name: fm, embedding_dim: 16}}}`), []string{set})
 		if err != nil {
 			t.Fatal(err)

@@ -20,6 +20,7 @@ const jobText = `apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: shop}
 spec:
+  defaults: none
   data:
     format: csv
     train: ["log*.csv"]
