@@ -62,9 +62,9 @@ var untraced = []string{"entered_unix_nano", "createdUnixNano", "startedUnixNano
 	"reliability", "samples", "values", "meanLabel", "meanPrediction", "logLoss", "spec", "shards", "dense", "map_version", "stateHash", "state_hash", "tasks", "versions", "read_by"}
 
 // tracedJob has ten steps in an epoch of 1,000 records.
-const tracedJob = `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: job}, spec: {
+const tracedJob = `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: job}, spec: {defaults: none,
 data: {root: /data, format: csv, train: [train.csv], fields: [{name: a}, {name: b}]}, model: {name: lr},
-train: {epochs: 1, batch_size: 100, lanes: 1}, cluster: {workers: 1, ps: 1, replicas: 1, shards: 1}}}`
+train: {epochs: 1, batch_size: 100, lanes: 1, pipeline_depth: 1}, cluster: {workers: 1, ps: 1, replicas: 1, shards: 1}}}`
 
 // tracedCluster is a leader that is stepped by hand, with the state of its two nodes.
 type tracedCluster struct {

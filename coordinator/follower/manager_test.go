@@ -62,7 +62,7 @@ func inWorld(t *testing.T, test func(*testing.T, *world)) {
 func (w *world) file(sets ...string) *proto.FollowJob {
 	return &proto.FollowJob{File: "/job.yaml", Models: w.dir, Keep: 2, Sets: append(sets, "spec.checkpoint.dir="+w.dir+"/checkpoints"),
 		Text: []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: m},
-spec: {data: {root: /data, format: csv, train: ["*.csv"], fields: [{name: a}]}, model: {name: lr}}}`)}
+spec: {defaults: none, data: {root: /data, format: csv, train: ["*.csv"], fields: [{name: a}]}, model: {name: lr}}}`)}
 }
 
 func (w *world) restart(sets ...string) (err error) {

@@ -83,7 +83,7 @@ func newTracedWorld(t *testing.T, script *tracetest.Script) *tracedWorld {
 }
 
 const tracedJob = `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: m},
-spec: {data: {root: /data, format: csv, train: ["*.csv"], fields: [{name: a}]}, model: {name: lr}}}`
+spec: {defaults: none, data: {root: /data, format: csv, train: ["*.csv"], fields: [{name: a}]}, model: {name: lr}}}`
 
 func (w *tracedWorld) must(err error) {
 	w.t.Helper()

@@ -332,7 +332,7 @@ func (r resolver) epochsIn(records, most int64) int {
 
 // validationsAfter returns how many an epoch has, if so many records are to lie between two.
 func (r resolver) validationsAfter(records int64) int {
-	return min(int(r.Records/records), 8, 16/r.Train.Epochs)
+	return min(int(r.Records/records), 8, 16/max(1, r.Train.Epochs)) // the job may not have been checked yet
 }
 
 // batch returns the batch size that leaves enough steps.

@@ -182,7 +182,8 @@ func TestSoftThresholdsArePEPs(t *testing.T) {
 func TestSoftThresholdsOfRowsRiseAtEveryStep(t *testing.T) {
 	const rate, decay = 0.2, 0.001
 	for _, per := range []string{job.PerFeature, job.PerValue} {
-		cl := trained(t, "spec.search={strategy: pep, pruning: {learning_rate: 0.2, weight: 0.001, per: "+per+"}}")
+		cl := trained(t, "spec.train.optimizer.version=1", // the second version approximates the missed steps
+			"spec.search={strategy: pep, pruning: {learning_rate: 0.2, weight: 0.001, per: "+per+"}}")
 		want, m, v := -15., 0., 0. // Adam as in the paper
 		for step := 1; step <= int(cl.steps()); step++ {
 			g := decay * want

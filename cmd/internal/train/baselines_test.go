@@ -37,8 +37,8 @@ func TestBaselinesTrainAsLongAsTheWinner(t *testing.T) {
 data: {format: csv, root: /data, train: [t.csv], valid: [v.csv], fields: [{name: user}]}}}`
 	for set, want := range map[string]string{
 		"spec.train={epochs: 2, optimizer: {name: adam, schedule: linear, decay_steps: 20}}": "16 160 false",
-		"spec.train.batch_size=1000":    "16 1600 false",
-		"spec.search.retrain_from=init": "50 4900 true",
+		"spec.train.batch_size=1000":    "16 1601 false",
+		"spec.search.retrain_from=init": "30 2941 true",
 	} {
 		j, err := job.Parse("job.yaml", []byte(text), []string{set})
 		if err != nil {

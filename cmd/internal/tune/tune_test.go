@@ -97,7 +97,8 @@ func TestEveryRecipeChangesWhatItNamesAndNoOtherDefault(t *testing.T) {
 }
 
 func TestFactorsApplyToWhatTheJobNames(t *testing.T) {
-	s := state(t, []string{"spec.model={name: dcnv2, cross_layers: 2, hidden: [30, 10]}", "spec.train.optimizer={name: adam, learning_rate: 0.002}"})
+	s := state(t, []string{"spec.model={name: dcnv2, cross_layers: 2, hidden: [30, 10]}", "spec.train.optimizer={name: adam, learning_rate: 0.002}",
+		"spec.train.dense_optimizer.learning_rate=0.002"})
 	sets, err := s.write(parseRecipe("model=dnn hidden*2 rate*2 rate*2"))
 	if err != nil {
 		t.Fatal(err)
@@ -130,7 +131,7 @@ func TestPinnedSettingsStay(t *testing.T) {
 	s := state(t, []string{"spec.model={name: dcn, embedding_dim: 6}", "spec.train.seeds=[7, 8]"}, "model", "spec.train.seed")
 	jobs := play(t, s, 12)
 	for _, j := range jobs {
-		if m := j.Spec.Model; m.Name != "dcn" || m.EmbeddingDim != 6 || m.Dropout != 0 || j.Spec.Train.Seed != 7 {
+		if m := j.Spec.Model; m.Name != "dcn" || m.EmbeddingDim != 6 || m.Dropout != 0.1 || j.Spec.Train.Seed != 7 {
 			t.Errorf("a trial has %s", j.JSON())
 		}
 	}
@@ -152,7 +153,7 @@ func TestJobsThatCannotBeTunedAreRefused(t *testing.T) {
 }
 
 func TestPruningDoesNotDependOnWhenTheCurveIsSeen(t *testing.T) {
-	s := state(t, nil)
+	s := state(t, []string{"spec.train.monitor.metric=auc"})
 	for range 3 {
 		s.Trials = append(s.Trials, &Trial{Outcome: Done, Valid: &report.Quality{AUC: 0.8}, Curve: []float64{0.7, 0.75, 0.78, 0.8}})
 	}

@@ -1163,11 +1163,10 @@ spec:
                     type: string
                 type: object
               defaults:
-                description: The version of the rules for omitted settings. New jobs
-                  should have `2`, as `fathom init` writes it.
-                maximum: 2
-                minimum: 0
-                type: integer
+                description: '`none` turns off the rules for omitted settings, so
+                  that the job trains exactly as it is written. `2` names these rules,
+                  and can be left out.'
+                x-kubernetes-int-or-string: true
               embedding:
                 description: How the values of a field map to rows of embedding tables.
                   By default, every distinct value has its own row. See embeddings.
@@ -1484,10 +1483,7 @@ spec:
                       It names the shape that the earlier model is cut to.
                     type: string
                   lanes:
-                    description: Filled in by fathom. It is the largest number of
-                      lanes that the earlier models were trained with, if that is
-                      above 4. With version 1 of the defaults, that of `spec.train.lanes`
-                      does not exceed it.
+                    description: Filled in by releases up to 0.9. It has no effect.
                     maximum: 256
                     minimum: 0
                     type: integer

@@ -104,9 +104,9 @@ func TestTheEstimateMeetsTheMeasurements(t *testing.T) {
 var profiled = Work{Record: 5e-7, Weight: 1e-10, Value: 1e-8, Field: 1e-7, Pulled: 3e-7, Gradient: 2e-9, Read: 2e-7, Added: 2e-9, Merged: 2e-9, Row: 5e-7, Update: 3e-8,
 	Dense: 8e-9, Logged: 2e-9, Replica: 5e-4, Call: 1e-4, Section: 2e-6, Byte: 1e-9}
 
-// misfit adds up the squares of the logarithmic errors. What all times of a job are off by counts as a single error, because
+// priceMisfit adds up the squares of the logarithmic errors. What all times of a job are off by counts as a single error, because
 // a machine's speed changes from one job to the next. Doubling a price counts as much as an error of a twentieth in one time.
-func misfit(jobs []measuredJob, prices Work) (sum float64) {
+func priceMisfit(jobs []measuredJob, prices Work) (sum float64) {
 	square := func(a, b float64) float64 { return math.Pow(math.Log(a/b), 2) }
 	for _, m := range jobs {
 		if !m.Fitted {
@@ -138,7 +138,7 @@ func bestPrices(jobs []measuredJob) Work {
 				tried := best
 				price := reflect.ValueOf(&tried).Elem().Field(i)
 				price.SetFloat(by * price.Float())
-				if misfit(jobs, tried) < misfit(jobs, best) {
+				if priceMisfit(jobs, tried) < priceMisfit(jobs, best) {
 					best = tried
 				}
 			}

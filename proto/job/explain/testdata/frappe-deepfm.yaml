@@ -6,7 +6,7 @@ metadata:
 spec:
   defaults: none
   data:
-    root: ../../deploy/jobs
+    root: ../../../deploy/jobs
     format: csv
     train: [train.csv]
     valid: [valid.csv]
@@ -64,7 +64,7 @@ spec:
     positive_weight: 1 # default
     optimizer:
       name: adam
-      version: 2 # default
+      version: 1
       learning_rate: 0.001
       beta1: 0.9 # default
       beta2: 0.999 # default
@@ -73,7 +73,7 @@ spec:
       schedule: constant # default
     dense_optimizer:
       name: adam
-      version: 2 # default
+      version: 1 # default
       learning_rate: 0.001
       beta1: 0.9 # default
       beta2: 0.999 # default
@@ -108,7 +108,6 @@ spec:
 #       - {name: fm, type: fm, inputs: [embedding]}  # [1], 300 FLOPs
 #       - {name: mlp, type: mlp, inputs: [embedding], hidden: [400, 400, 400], outputs: 1, dropout: 0.2, batch_norm: true}  # [1], 364,001 parameters, 728,002 FLOPs
 #       - {name: logit, type: add, inputs: [first_order, fm, mlp]}  # [1], 2 FLOPs
-# the defaults and their reasons; those with ~ are guesses until the data are read, and are not in the job above:
 # steps: 50 per epoch, 5,000 in all; 202,027 records in batches of 4,096, each in 2 lanes
 # parameters: 364,001 of the network, and 11 per row of the table
 # memory of one server, predicted: 149 MiB for every 1,000,000 rows of 156 bytes, 6 MiB for the network, 168 MiB for the process; give it 322 MiB
@@ -123,4 +122,4 @@ spec:
 # time of all steps with so many, estimated: 3m43s
 # time of the job on its own cluster, estimated: 3m12s (first pass 1s, steps 3m8s, validations and tests 4s, checkpoints not counted without --rows)
 # disks and the least number of servers: --rows N shows them for tables of N rows
-# digest: 51e59693f20bb6d653ab59f4f8ff04d305f4984bc1f6394b2e8423fb9645c06a
+# digest: eddb191983fcc6e0b8c51eaca06b0cdb7dd4ac33cc3971b80550fabba5eb5b65

@@ -6,7 +6,7 @@ metadata:
 spec:
   defaults: 2 # default
   data:
-    root: ../../deploy/jobs
+    root: ../../../deploy/jobs
     format: csv
     train: [train.csv]
     valid: [valid.csv]
