@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
+// DialControl is the Dial of the real program. A nil identity means plain text.
 func DialControl(addrs []string, self *identity.Source, options ...grpc.DialOption) (control.API, error) {
 	c, err := control.Dial(addrs, append(options, grpc.WithTransportCredentials(self.Dialer(identity.Coordinator)))...)
 	if err != nil {
@@ -38,12 +39,13 @@ type ControlFlags struct {
 	Cluster      ClusterFlags
 }
 
+// Add declares the flags that find the coordinators, and -o.
 func (f *ControlFlags) Add(cmd *cobra.Command) {
 	f.AddTarget(cmd)
 	f.Output.Add(cmd)
 }
 
-// AddTarget is add without the output format.
+// AddTarget is Add without the output format.
 func (f *ControlFlags) AddTarget(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.coordinators, "coordinator", nil,
 		"addresses of the coordinators (default $"+CoordinatorEnv+")")

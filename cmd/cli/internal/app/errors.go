@@ -122,6 +122,7 @@ func rpcMessage(s *status.Status) string {
 	return s.Message()
 }
 
+// IsNotFound reports whether err has the gRPC status NotFound.
 func IsNotFound(err error) bool { return RPCStatus(err).Code() == codes.NotFound }
 
 // codedError ends the process with a code of its own.

@@ -28,11 +28,12 @@ type GuessFlags struct {
 	reading ReadFlags
 }
 
-// AddLabel is apart from add, because a help lists it first.
+// AddLabel is apart from Add, because a help lists it first.
 func (f *GuessFlags) AddLabel(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.labels, "label", nil, "`COLUMN` of the label; repeat it for several tasks (default: found by its name or values)")
 }
 
+// Add declares all flags but --label.
 func (f *GuessFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.positive, "positive-label", "", `the value of the first label that counts as positive, such as yes or "<30", or a condition such as ">= 4"`)
 	cmd.Flags().StringArrayVar(&f.types, "type", nil, "`COLUMN=TYPE` sets a column's type: "+strings.Join(schema.Types(), ", ")+" (repeatable)")
@@ -101,11 +102,10 @@ func (f *GuessFlags) Options() (o schema.Options, err error) {
 func columnTypes(flags []string) (map[string]string, error) {
 	types := map[string]string{}
 	for _, flag := range flags {
-		at := strings.LastIndexByte(flag, '=')
-		if at < 0 || !slices.Contains(schema.Types(), flag[at+1:]) {
+		column, kind, ok := strings.CutLast(flag, "=")
+		if !ok || !slices.Contains(schema.Types(), kind) {
 			return nil, fault.Input(fmt.Errorf("--type %q is not COLUMN=TYPE with one of the types %s", flag, strings.Join(schema.Types(), ", ")))
 		}
-		column, kind := flag[:at], flag[at+1:]
 		if other, twice := types[column]; twice && other != kind {
 			return nil, fault.Input(fmt.Errorf("--type makes column %q both %s and %s: give it one type", column, other, kind))
 		}

@@ -95,7 +95,7 @@ func (f *JobFlags) Check(cmd *cobra.Command) error {
 	return f.CheckOnly(cmd, "publish", "keep-models", "new-only")
 }
 
-// CheckOnly is check for a command in which only the named flags need --follow.
+// CheckOnly is Check for a command in which only the named flags need --follow.
 func (f *JobFlags) CheckOnly(cmd *cobra.Command, names ...string) error {
 	for _, name := range names {
 		if !f.Follow && cmd.Flags().Changed(name) {
@@ -108,6 +108,7 @@ func (f *JobFlags) CheckOnly(cmd *cobra.Command, names ...string) error {
 	return nil
 }
 
+// AddSets declares --set.
 func AddSets(cmd *cobra.Command, sets *[]string) {
 	cmd.Flags().StringArrayVar(sets, "set", nil, "override a job setting, such as train.epochs=2 or data.fields.price.bins=8 (repeatable)")
 }
@@ -169,6 +170,7 @@ var sizeFlags = []struct{ flag, path, usage string }{
 	{"shards", "spec.cluster.shards", "shards"},
 }
 
+// AddSizes declares the flags that size a cluster, such as --workers.
 func AddSizes(cmd *cobra.Command) {
 	for _, s := range sizeFlags {
 		cmd.Flags().Int(s.flag, 0, s.usage+" (default as in the job)")
@@ -185,7 +187,7 @@ func SizeSets(cmd *cobra.Command) (sets []string) {
 	return sets
 }
 
-// AddForPods is add for the commands that render pods. They publish any job, and their coordinators look --from up.
+// AddForPods is Add for the commands that render pods. They publish any job, and their coordinators look --from up.
 func (f *JobFlags) AddForPods(cmd *cobra.Command) {
 	f.Add(cmd, "URL of the model to warm-start from: a checkpoint, an artifact or a model store", PublishesJobs)
 	f.AddForce(cmd)

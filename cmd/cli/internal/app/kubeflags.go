@@ -15,6 +15,7 @@ import (
 // KubeFlags say which Kubernetes cluster and namespace is meant, as kubectl's do.
 type KubeFlags struct{ Target launch.Target }
 
+// Add declares --kubeconfig, --context and --namespace.
 func (f *KubeFlags) Add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.Target.Kubeconfig, "kubeconfig", "", "configuration file of kubectl (default $KUBECONFIG or ~/.kube/config)")

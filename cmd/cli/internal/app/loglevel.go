@@ -11,6 +11,7 @@ import (
 // LogLevel is the --log-level flag; the zero value is info.
 type LogLevel struct{ Level slog.Level }
 
+// Add declares --log-level.
 func (l *LogLevel) Add(cmd *cobra.Command) {
 	cmd.Flags().Var(l, "log-level", "minimum log level: debug, info, warn or error")
 }

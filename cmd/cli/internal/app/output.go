@@ -22,6 +22,7 @@ const (
 	OutputJSON Output = "json"
 )
 
+// Add declares -o, whose default is text.
 func (o *Output) Add(cmd *cobra.Command) {
 	*o = OutputText
 	cmd.Flags().VarP(o, "output", "o", "output format: text or json")

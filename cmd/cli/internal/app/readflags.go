@@ -10,8 +10,8 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 )
 
-// ReadFlags says how files are read that differ from those of the training; what is empty
-// is as there, or as the files themselves tell.
+// ReadFlags describe files whose format differs from the training files. An empty flag keeps the
+// setting of the job, or the format that is detected.
 type ReadFlags struct {
 	Format, Delimiter, Quotes, Encoding, Decimal string
 	// header is nil unless --no-header was given.
@@ -30,6 +30,7 @@ func (r *ReadFlags) Apply(d *job.Data) {
 	d.Decimal = cmp.Or(r.Decimal, d.Decimal)
 }
 
+// Add declares --format, --encoding and the flags for csv files.
 func (r *ReadFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&r.Format, "format", "", "format of the files: "+strings.Join(job.FormatNames(job.Format.Files), ", ")+" (default: detected)")
 	cmd.Flags().StringVar(&r.Delimiter, "delimiter", "", "delimiter of csv files (default: detected)")

@@ -27,6 +27,7 @@ type SecurityFlags struct {
 	Anywhere bool
 }
 
+// Add declares --credentials and --insecure.
 func (f *SecurityFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.Dir, "credentials", "",
 		"directory of "+identity.CertFile+", "+identity.KeyFile+" and "+identity.CAFile+" (default $"+CredentialsEnv+")")

@@ -50,6 +50,7 @@ func (e *escaping) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// PrintLines writes lines to the standard output as they are.
 func (a *App) PrintLines(lines []string) {
 	for _, l := range lines {
 		fmt.Fprintln(a.Out, l)

@@ -29,6 +29,7 @@ func (a *App) Warn(warnings ...string) {
 	}
 }
 
+// Warnf formats one warning, and writes it as Warn does.
 func (a *App) Warnf(format string, args ...any) { a.Warn(fmt.Sprintf(format, args...)) }
 
 // TellGuesses writes what schema inference says about a job that it has completed.

@@ -130,6 +130,7 @@ func launchedStatus(ctx context.Context, a *app.App, f *app.ControlFlags, job st
 	return app.KubeError(err)
 }
 
+// PrintWarnings writes the warnings about Kubernetes nodes, each with the commands that resolve it.
 func PrintWarnings(w io.Writer, all []launch.Warning) {
 	for _, warning := range all {
 		lines := append([]string{warning.Text}, warning.Commands...)
