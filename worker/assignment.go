@@ -14,7 +14,6 @@ import (
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/client"
-	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
@@ -43,7 +42,7 @@ func (a *Agent) start(ctx context.Context, order *proto.WorkerOrder, data *openD
 	ctx, cancel := context.WithCancel(ctx)
 	s := &assignment{agent: a, order: order, cancel: cancel, done: make(chan struct{}), data: data,
 		ps: client.Dial(order.GetJob(), order.GetRun(), a.cfg.dialOptions(identity.PS)...)}
-	s.ps.SetRoutes(routes(order))
+	s.ps.SetRoutes(client.RoutesOf(order.GetRoutes()))
 	a.mu.Lock()
 	a.servers = s.ps
 	a.mu.Unlock()
@@ -76,7 +75,7 @@ func (s *assignment) serves(o *proto.WorkerOrder) bool {
 // scores, because the one that took them lost its office. adopt returns false
 // when it has ended already.
 func (s *assignment) adopt(o *proto.WorkerOrder) bool {
-	s.ps.SetRoutes(routes(o))
+	s.ps.SetRoutes(client.RoutesOf(o.GetRoutes()))
 	switch o.GetTask() {
 	case proto.Task_TASK_EVALUATE, proto.Task_TASK_SCORE, proto.Task_TASK_SURVEY:
 	default:
@@ -257,21 +256,4 @@ func describe(d *dataset.Set, of *job.Job) *proto.DataReport {
 		r.Notices = append(r.Notices, &proto.Notice{Field: n.Field, Split: n.Split, File: n.File, Line: uint64(n.Line), Count: uint64(n.Count), Text: n.Text})
 	}
 	return r
-}
-
-// routes converts the order's routes to the client's.
-func routes(o *proto.WorkerOrder) []client.Route {
-	rs := make([]client.Route, 0, len(o.GetRoutes()))
-	for _, r := range o.GetRoutes() {
-		route := client.Route{Shard: shard.ID(r.GetShard()), Leader: r.GetLeader(),
-			Range: shard.Range{Lo: shard.Key(r.GetKeyLo()), Hi: shard.Key(r.GetKeyHi())}}
-		for _, m := range r.GetMembers() {
-			route.Members = append(route.Members, client.Member{Node: m.GetNode(), Address: m.GetAddress()})
-		}
-		for _, d := range r.GetDense() {
-			route.Dense = append(route.Dense, uint16(d))
-		}
-		rs = append(rs, route)
-	}
-	return rs
 }

@@ -82,6 +82,23 @@ type Route struct {
 	Dense   []uint16 // dense tensors the shard holds, ascending
 }
 
+// RoutesOf converts the routes in a coordinator's message.
+func RoutesOf(shards []*proto.ShardRoute) []Route {
+	routes := make([]Route, 0, len(shards))
+	for _, s := range shards {
+		r := Route{Shard: shard.ID(s.GetShard()), Leader: s.GetLeader(),
+			Range: shard.Range{Lo: shard.Key(s.GetKeyLo()), Hi: shard.Key(s.GetKeyHi())}}
+		for _, m := range s.GetMembers() {
+			r.Members = append(r.Members, Member{Node: m.GetNode(), Address: m.GetAddress()})
+		}
+		for _, d := range s.GetDense() {
+			r.Dense = append(r.Dense, uint16(d))
+		}
+		routes = append(routes, r)
+	}
+	return routes
+}
+
 // Member is one replica of a shard.
 type Member struct{ Node, Address string }
 

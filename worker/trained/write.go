@@ -52,7 +52,8 @@ func FromServers(ctx context.Context, c control.API, self *identity.Source, s *p
 	ps := psclient.Dial(groups.GetJob(), groups.GetRun(), options...)
 	ps.EndAfter(serversSilentMax)
 	defer func() { err = errors.Join(err, ps.Close()) }()
-	routes := routesOf(groups)
+	routes := psclient.RoutesOf(groups.GetShards())
+	slices.SortFunc(routes, func(a, b psclient.Route) int { return int(a.Shard) - int(b.Shard) })
 	ps.SetRoutes(routes)
 	version, err := ps.Version(ctx)
 	if err != nil {
@@ -108,23 +109,6 @@ func (f *followed) Read(ctx context.Context, i int, rows func(int, []shard.Key, 
 		f.told(float64(f.read) / float64(max(f.all, f.read)))
 		return rows(table, keys, weights)
 	}, dense)
-}
-
-func routesOf(groups *proto.GroupsReply) []psclient.Route {
-	var routes []psclient.Route
-	for _, s := range groups.GetShards() {
-		r := psclient.Route{Shard: shard.ID(s.GetShard()), Leader: s.GetLeader(),
-			Range: shard.Range{Lo: shard.Key(s.GetKeyLo()), Hi: shard.Key(s.GetKeyHi())}}
-		for _, m := range s.GetMembers() {
-			r.Members = append(r.Members, psclient.Member{Node: m.GetNode(), Address: m.GetAddress()})
-		}
-		for _, d := range s.GetDense() {
-			r.Dense = append(r.Dense, uint16(d))
-		}
-		routes = append(routes, r)
-	}
-	slices.SortFunc(routes, func(a, b psclient.Route) int { return int(a.Shard) - int(b.Shard) })
-	return routes
 }
 
 // checkReported compares what was written with what the servers reported: they

@@ -15,6 +15,8 @@ import (
 	"log/slog"
 	"slices"
 	"time"
+
+	"github.com/fathom-train/fathom/coordinator"
 )
 
 const (
@@ -33,24 +35,6 @@ const (
 	// repeatAfter is when a line that still holds is logged again.
 	repeatAfter = 10 * time.Minute
 )
-
-// Demand is what the leading coordinator wants of the workers.
-type Demand struct {
-	// Job is under way or ended last, Run tells its runs apart; empty: unknown.
-	Job, Run string
-	// Active: the job is under way and asks for that many Workers.
-	Active  bool
-	Workers int
-	Ended   time.Time
-	// Since is when the leader was elected.
-	Since time.Time
-	// Seen are the workers that have joined it, by name.
-	Seen map[string]Seen
-}
-
-// Seen is for how long a worker has been silent, and for how long it delivered
-// nothing while others did; both 0 for one that is well.
-type Seen struct{ Silent, Stalled time.Duration }
 
 // Set is the Job of the workers and its pods.
 type Set struct {
@@ -94,7 +78,7 @@ type API interface {
 // Scaler does it all. It is used by one goroutine.
 type Scaler struct {
 	api    API
-	demand func() (Demand, bool)
+	demand func() (coordinator.Demand, bool)
 	log    *slog.Logger
 	acted  func(action, job, target, detail string)
 	// evicted is when this process had pods replaced; it only paces.
@@ -106,7 +90,7 @@ type Scaler struct {
 // New returns a Scaler. demand says what is wanted; false while another
 // coordinator leads. acted is told what was done to the workers of a job, for the
 // audit trail.
-func New(api API, demand func() (Demand, bool), log *slog.Logger, acted func(action, job, target, detail string)) *Scaler {
+func New(api API, demand func() (coordinator.Demand, bool), log *slog.Logger, acted func(action, job, target, detail string)) *Scaler {
 	return &Scaler{api: api, demand: demand, log: log, acted: acted, said: map[string]time.Time{}}
 }
 
@@ -172,7 +156,7 @@ func (s *Scaler) once(ctx context.Context) error {
 
 // size returns how many workers the Job should be made for, if that is due. Each
 // run is sized once, so that nobody's later decision is taken back.
-func size(d Demand, set *Set, now time.Time) (n int, due bool) {
+func size(d coordinator.Demand, set *Set, now time.Time) (n int, due bool) {
 	switch {
 	case set.Finished != "" || set.Suspended:
 		return 0, false
@@ -186,7 +170,7 @@ func size(d Demand, set *Set, now time.Time) (n int, due bool) {
 	return d.Workers, true
 }
 
-func (s *Scaler) resize(ctx context.Context, d Demand, set *Set, n int) error {
+func (s *Scaler) resize(ctx context.Context, d coordinator.Demand, set *Set, n int) error {
 	if err := s.api.Resize(ctx, set, n, d.Run); err != nil {
 		return fmt.Errorf("resize to %d workers for %s: %w", n, d.Run, err)
 	}
@@ -206,7 +190,7 @@ type victim struct {
 
 // replace has the workers replaced that will not come back by themselves, a few
 // at a time.
-func (s *Scaler) replace(ctx context.Context, d Demand, set *Set, now time.Time) error {
+func (s *Scaler) replace(ctx context.Context, d coordinator.Demand, set *Set, now time.Time) error {
 	s.evicted = slices.DeleteFunc(s.evicted, func(at time.Time) bool { return now.Sub(at) > silentMax })
 	victims, running := victims(d, set, now)
 	if len(victims) > max(1, running/2) {
@@ -229,7 +213,7 @@ func (s *Scaler) replace(ctx context.Context, d Demand, set *Set, now time.Time)
 
 // victims lists the workers that should be replaced, by name, and counts the
 // pods that run.
-func victims(d Demand, set *Set, now time.Time) (all []victim, running int) {
+func victims(d coordinator.Demand, set *Set, now time.Time) (all []victim, running int) {
 	for _, p := range set.Pods {
 		if !p.Running || p.Leaving {
 			continue // the Job sees to it

@@ -13,24 +13,25 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/deploy/kube/manifest"
 )
 
 // leader is a coordinator that leads or does not.
 type leader struct {
 	leads  bool
-	demand Demand
+	demand coordinator.Demand
 	log    bytes.Buffer
 	scaler *Scaler
 }
 
 // lead returns a new leader, elected an hour ago.
-func lead(api API, d Demand) *leader {
+func lead(api API, d coordinator.Demand) *leader {
 	if d.Since.IsZero() {
 		d.Since = time.Now().Add(-time.Hour)
 	}
 	l := &leader{leads: true, demand: d}
-	l.scaler = New(api, func() (Demand, bool) { return l.demand, l.leads }, slog.New(slog.NewTextHandler(&l.log, nil)),
+	l.scaler = New(api, func() (coordinator.Demand, bool) { return l.demand, l.leads }, slog.New(slog.NewTextHandler(&l.log, nil)),
 		func(action, job, target, detail string) {
 			fmt.Fprintf(&l.log, "%s: %s %s: %s\n", job, action, target, detail)
 		})
@@ -44,16 +45,16 @@ func (l *leader) once(t *testing.T) {
 	}
 }
 
-func running(run string, workers int) Demand {
-	return Demand{Job: "quickstart", Run: run, Active: true, Workers: workers, Seen: seen(workers, Seen{})}
+func running(run string, workers int) coordinator.Demand {
+	return coordinator.Demand{Job: "quickstart", Run: run, Active: true, Workers: workers, Seen: seen(workers, coordinator.Seen{})}
 }
 
-func ended(run string, ago time.Duration) Demand {
-	return Demand{Job: "quickstart", Run: run, Ended: time.Now().Add(-ago)}
+func ended(run string, ago time.Duration) coordinator.Demand {
+	return coordinator.Demand{Job: "quickstart", Run: run, Ended: time.Now().Add(-ago)}
 }
 
-func seen(n int, s Seen) map[string]Seen {
-	all := map[string]Seen{}
+func seen(n int, s coordinator.Seen) map[string]coordinator.Seen {
+	all := map[string]coordinator.Seen{}
 	for i := range n {
 		all[fmt.Sprintf("%s-%d", testJob, i)] = s
 	}
@@ -186,27 +187,32 @@ func TestAMissingRightIsNamed(t *testing.T) {
 // is replaced, once.
 func TestHangingWorkersAreReplaced(t *testing.T) {
 	const name = testJob + "-2"
-	silent, stalled := Seen{Silent: 5 * time.Minute}, Seen{Stalled: 11 * time.Minute}
+	silent, stalled := coordinator.Seen{Silent: 5 * time.Minute}, coordinator.Seen{Stalled: 11 * time.Minute}
 	for what, c := range map[string]struct {
-		change func(d *Demand, f *fakeServer)
+		change func(d *coordinator.Demand, f *fakeServer)
 		want   bool
 	}{
-		"silent":            {func(d *Demand, _ *fakeServer) { d.Seen[name] = silent }, true},
-		"silent for less":   {func(d *Demand, _ *fakeServer) { d.Seen[name] = Seen{Silent: time.Minute} }, false},
-		"stalled":           {func(d *Demand, _ *fakeServer) { d.Seen[name] = stalled }, true},
-		"stalled for less":  {func(d *Demand, _ *fakeServer) { d.Seen[name] = Seen{Stalled: 9 * time.Minute} }, false},
-		"never came":        {func(d *Demand, _ *fakeServer) { delete(d.Seen, name) }, true},
-		"the leader is new": {func(d *Demand, _ *fakeServer) { delete(d.Seen, name); d.Since = time.Now().Add(-time.Minute) }, false},
-		"the pod is new": {func(d *Demand, f *fakeServer) {
+		"silent":           {func(d *coordinator.Demand, _ *fakeServer) { d.Seen[name] = silent }, true},
+		"silent for less":  {func(d *coordinator.Demand, _ *fakeServer) { d.Seen[name] = coordinator.Seen{Silent: time.Minute} }, false},
+		"stalled":          {func(d *coordinator.Demand, _ *fakeServer) { d.Seen[name] = stalled }, true},
+		"stalled for less": {func(d *coordinator.Demand, _ *fakeServer) { d.Seen[name] = coordinator.Seen{Stalled: 9 * time.Minute} }, false},
+		"never came":       {func(d *coordinator.Demand, _ *fakeServer) { delete(d.Seen, name) }, true},
+		"the leader is new": {func(d *coordinator.Demand, _ *fakeServer) {
+			delete(d.Seen, name)
+			d.Since = time.Now().Add(-time.Minute)
+		}, false},
+		"the pod is new": {func(d *coordinator.Demand, f *fakeServer) {
 			d.Seen[name] = silent
 			f.pods[name+"-abcde"].Status.StartTime.Time = time.Now().Add(-time.Minute)
 		}, false},
-		"the pod waits for a machine": {func(d *Demand, f *fakeServer) {
+		"the pod waits for a machine": {func(d *coordinator.Demand, f *fakeServer) {
 			delete(d.Seen, name)
 			f.pods[name+"-abcde"].Status = corev1.PodStatus{Phase: corev1.PodPending}
 		}, false},
-		"most are silent": {func(d *Demand, _ *fakeServer) { d.Seen = seen(3, silent) }, false},
-		"the job is over": {func(d *Demand, _ *fakeServer) { d.Seen[name], d.Active, d.Ended = silent, false, time.Now() }, false},
+		"most are silent": {func(d *coordinator.Demand, _ *fakeServer) { d.Seen = seen(3, silent) }, false},
+		"the job is over": {func(d *coordinator.Demand, _ *fakeServer) {
+			d.Seen[name], d.Active, d.Ended = silent, false, time.Now()
+		}, false},
 	} {
 		t.Run(what, func(t *testing.T) {
 			f, k := newFake(t, 4)
@@ -236,7 +242,7 @@ func TestReplacementIsPaced(t *testing.T) {
 	f, k := newFake(t, 8)
 	d := running("a", 8)
 	for i := range 4 {
-		d.Seen[fmt.Sprintf("%s-%d", testJob, i)] = Seen{Silent: time.Hour}
+		d.Seen[fmt.Sprintf("%s-%d", testJob, i)] = coordinator.Seen{Silent: time.Hour}
 	}
 	l := lead(k, d)
 	for range 4 {

@@ -112,7 +112,7 @@ func NewCoordinator(a *app.App) *cobra.Command {
 					acted := func(action, job, target, detail string) { p.Identity.Acted(action, job, target, detail, nil) }
 					tender := launch.Tender{Job: launched, Log: p.Log, Zones: s.SetZones, Dispensable: s.Dispensable, Acted: acted,
 						Leads: func() bool { _, leads := s.Demand(); return leads }}
-					c.besides = append(c.besides, scale.New(kube, demandOf(s), p.Log, acted).Run, tender.Tend)
+					c.besides = append(c.besides, scale.New(kube, s.Demand, p.Log, acted).Run, tender.Tend)
 					if repeatable {
 						c.besides = append(c.besides, func(ctx context.Context) { kube.Retire(ctx, p.Log, acted) })
 					}
@@ -166,18 +166,6 @@ func secureStore(cfg *coordinator.Config, dir string) (err error) {
 		}
 	}
 	return nil
-}
-
-// demandOf tells package scale what the coordinator wants.
-func demandOf(s *coordinator.Service) func() (scale.Demand, bool) {
-	return func() (scale.Demand, bool) {
-		d, leads := s.Demand()
-		seen := make(map[string]scale.Seen, len(d.Seen))
-		for name, w := range d.Seen {
-			seen[name] = scale.Seen(w)
-		}
-		return scale.Demand{Job: d.Job, Run: d.Run, Active: d.Active, Workers: d.Workers, Ended: d.Ended, Since: d.Since, Seen: seen}, leads
-	}
 }
 
 // coordinatorProcess is a coordinator and, when it has one, its own store.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto/ctxtime"
+	"github.com/fathom-train/fathom/ps/diskspace"
 	"github.com/fathom-train/fathom/ps/filelock"
 )
 
@@ -226,9 +227,8 @@ func (c *Cache) look(n int64) error {
 		all = append(all, one)
 	}
 	if c.limit == 0 {
-		if c.limit, err = c.half(); err != nil {
-			return err
-		}
+		free, _ := diskspace.Free(c.dir) // a disk of unknown size counts as full
+		c.limit = max(1, (int64(free)+c.used)/2)
 	}
 	if c.used+n <= c.limit {
 		return nil
@@ -243,15 +243,6 @@ func (c *Cache) look(n int64) error {
 		}
 	}
 	return nil
-}
-
-// half is the limit where none is set.
-func (c *Cache) half() (int64, error) {
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(c.dir, &disk); err != nil {
-		return 0, fmt.Errorf("the cache of data cannot be used: %w", err)
-	}
-	return max(1, (int64(disk.Bavail)*int64(disk.Bsize)+c.used)/2), nil
 }
 
 // sizeOf counts the bytes of a folder, and deletes what killed processes have not
