@@ -76,25 +76,19 @@ func byNightlyRuns(t *testing.T, flags ...string) updater {
 	}
 }
 
-// metric compares predictions with the true means of the labels.
-type metric struct {
-	loss func(got, want float64) float64
-	// margin is how much an update may add to the result of unexplained.
-	margin float64
-}
+// loss compares a prediction with the true mean of its label.
+type loss func(got, want float64) float64
 
 var (
-	squaredError = metric{func(got, want float64) float64 { return math.Pow(got-want, 2) }, 0.1}
-	// tweedieDeviance has the power 1.5, with which a mostly zero amount is trained. Its margin is the sampling noise of spend:
-	// a mean estimated from n records costs about sqrt(mean) * (deviation / mean)² / n = 30 / n for each record. So the
-	// means of 30 items, from the 8,000 records of the history, cost 0.11. That is a quarter of the constant's 0.44.
-	tweedieDeviance = metric{func(got, want float64) float64 {
+	squaredError loss = func(got, want float64) float64 { return math.Pow(got-want, 2) }
+	// tweedieDeviance has the power 1.5, with which a mostly zero amount is trained.
+	tweedieDeviance loss = func(got, want float64) float64 {
 		return 4 * math.Pow(math.Sqrt(want)-math.Sqrt(got), 2) / math.Sqrt(got)
-	}, 0.25}
+	}
 )
 
 // unexplained returns the loss of the predictions, divided by the loss of the best constant prediction.
-func (m metric) unexplained(got, truth []float64, records int) float64 {
+func (l loss) unexplained(got, truth []float64, records int) float64 {
 	outputs := len(truth) / records
 	means := make([]float64, outputs)
 	for i, want := range truth {
@@ -102,8 +96,8 @@ func (m metric) unexplained(got, truth []float64, records int) float64 {
 	}
 	var wrong, constant float64
 	for i, want := range truth {
-		wrong += m.loss(got[i], want)
-		constant += m.loss(means[i%outputs], want)
+		wrong += l(got[i], want)
+		constant += l(means[i%outputs], want)
 	}
 	return wrong / constant
 }
@@ -123,11 +117,11 @@ func TestUpdatesOfAnySizeDoNoHarm(t *testing.T) {
 		t.Run(fmt.Sprintf("%s_%d_%s", kind, perDay, way), func(t *testing.T) {
 			t.Parallel()
 			k := kinds[kind]
-			m := squaredError
+			l := squaredError
 			if kind == "spend" {
-				m = tweedieDeviance
+				l = tweedieDeviance
 			}
-			updatesDoNoHarm(t, k, m, updaters[way](t, strings.Fields(k.flags)...), perDay)
+			updatesDoNoHarm(t, k, l, updaters[way](t, strings.Fields(k.flags)...), perDay)
 		})
 	}
 	for way := range updaters {
@@ -147,18 +141,22 @@ func TestUpdatesOfAnySizeDoNoHarm(t *testing.T) {
 	})
 }
 
-func updatesDoNoHarm(t *testing.T, k jobKind, m metric, update updater, perDay int) {
+func updatesDoNoHarm(t *testing.T, k jobKind, l loss, update updater, perDay int) {
 	const historyRecords, freshRecords = 8000, 1000
+	// An update may give up a tenth of what the true means gain over a constant, in the loss that the model is trained on.
+	// For spend, that is less than the sampling noise of the first model: the means of 30 items, estimated from 8,000
+	// records, cost about a quarter of that gain.
+	const margin = 0.1
 	days := historyRecords / perDay
 	updates := map[int]int{20: 10, 200: 6, 2000: 3}[perDay]
 	history, _, _ := k.days(t, 1, days, perDay)
 	fresh, _, truth := k.days(t, days+updates+1, 1, freshRecords)
-	first := m.unexplained(predict(t, update(history), fresh), truth, freshRecords)
+	first := l.unexplained(predict(t, update(history), fresh), truth, freshRecords)
 	errors := []float64{first}
 	for day := days + 1; day <= days+updates; day++ {
 		today, _, _ := k.days(t, day, 1, perDay)
-		now := m.unexplained(predict(t, update(today), fresh), truth, freshRecords)
-		if !(now < first+m.margin) {
+		now := l.unexplained(predict(t, update(today), fresh), truth, freshRecords)
+		if !(now < first+margin) {
 			t.Errorf("after update %d the model has %.3f of a constant's loss, and without updates %.3f", day-days, now, first)
 		}
 		errors = append(errors, now)
