@@ -11,6 +11,7 @@ var unconfined = map[string]string{
 	"ps":                                        "a server's own data directory",
 	"ps/replica":                                "the same",
 	"ps/internal/machine":                       "the kernel's files",
+	"ps/filelock":                               "this test checks its callers",
 	"ps/newfile":                                "it only creates files, in folders that its callers have checked",
 	"ps/bucket/allowlist.go":                    "the allowlist itself",
 	"ps/internal/durable":                       "a folder is opened to sync it",
@@ -41,6 +42,7 @@ var unconfined = map[string]string{
 func TestJobsOpenFilesThroughTheirAllowlist(t *testing.T) {
 	wanted := map[string][]string{
 		"os":                   {"Open", "OpenFile", "ReadFile", "DirFS", "OpenRoot", "OpenInRoot"},
+		module + "ps/filelock": {"OpenFile"},
 		module + "ps/artifact": {"Open", "ReadManifest"},
 	}
 	needed := map[string]bool{}

@@ -15,7 +15,8 @@ import (
 // carry a monotonic reading that is lost only on the way through a number. A file
 // that ends in a slash stands for a folder.
 var wallClock = map[string]string{
-	"cmd/cli/":                        "shown to people",
+	"cmd/cli/internal/app/":           "shown to people",
+	"cmd/cli/internal/cluster/":       "shown to people",
 	"worker/report/":                  "shown to people",
 	"worker/report/jobtest/":          "a moment that tests have fixed",
 	"cmd/internal/process/expiry.go":  "when a certificate ends, shown",
