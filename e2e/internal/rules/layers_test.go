@@ -185,6 +185,7 @@ func TestLibrariesHaveOwners(t *testing.T) {
 // A row of the map begins with a top-level folder, and names folders below it.
 func TestTheMapOfTheCodeMatchesTheTree(t *testing.T) {
 	_, section, _ := strings.Cut(readText(t, "CONTRIBUTING.md"), "## Folders")
+	section, _, _ = strings.Cut(section, "\n## ")
 	var listed []string
 	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z0-9]+)` \\|(.*)").FindAllStringSubmatch(section, -1) {
 		listed = append(listed, row[1])
