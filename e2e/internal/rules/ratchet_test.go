@@ -1,12 +1,9 @@
 package rules
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"go/types"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -18,37 +15,32 @@ import (
 
 const ratchetFile = "e2e/internal/rules/testdata/ratchet.txt"
 
-var update = flag.Bool("update", false, "write today's numbers to "+ratchetFile)
+const lineStep = 500
 
-// followerAndGate are the packages that decide what becomes of a day's data, with those below them.
-var followerAndGate = []string{
-	"coordinator/follower/chain", "coordinator/follower", "worker/publish/history", "worker/gate",
-}
+var update = flag.Bool("update", false, "write today's numbers to "+ratchetFile)
 
 // The rows of the tables in the reference pages, which are generated from the code.
 var (
 	namedRow   = regexp.MustCompile("(?m)^\\| `")
+	settingRow = regexp.MustCompile("(?m)^\\| `\\w+` \\|")
 	defaultRow = regexp.MustCompile("(?m)^\\| (`| \\|)")
 )
 
-// What users must learn and what has to stay for ever is counted, so that a change shows its cost as a diff.
+// What users must learn and what maintainers must read is counted, so that a change shows its cost as a diff.
 func TestGrowthShowsAsADiff(t *testing.T) {
 	_, rules, _ := strings.Cut(readText(t, "docs/defaults.md"), "\n## The rules\n")
-	public := sourcesOf(t, isPublic)
-	deciding := sourcesOf(t, isFollowerOrGate)
-	now := fmt.Sprintf(`settings of a job: %d
-flags: %d
-exported Go names: %d
-rules for defaults: %d
-conditions of the follower and the gate: %d
-named numbers of the follower and the gate: %d
-`,
-		len(namedRow.FindAllString(readText(t, "docs/job.md"), -1)),
+	now := fmt.Sprintf("settings of a job: %d\nflags: %d\nrules for defaults: %d\n",
+		len(settingRow.FindAllString(readText(t, "docs/job.md")+readText(t, "docs/search-methods.md"), -1)),
 		len(namedRow.FindAllString(readText(t, "docs/cli.md"), -1)),
-		countIn(public, exportedNames),
-		len(defaultRow.FindAllString(rules, -1)),
-		countIn(deciding, conditions),
-		countIn(deciding, namedNumbers))
+		len(defaultRow.FindAllString(rules, -1)))
+	lines := map[string]int{}
+	for _, p := range listPackages(t) {
+		top, _, _ := strings.Cut(p.name(), "/")
+		lines[top] += sourceLines(t, p.Dir)
+	}
+	for _, top := range folders { // rounded up, so that most edits leave the file alone
+		now += fmt.Sprintf("lines of Go source in %s: %d\n", top, (lines[top]+lineStep-1)/lineStep*lineStep)
+	}
 	if *update {
 		if err := os.WriteFile(filepath.Join(root, ratchetFile), []byte(now), 0o644); err != nil {
 			t.Fatal(err)
@@ -95,151 +87,35 @@ func readText(t *testing.T, name string) string {
 	return string(text)
 }
 
-func isPublic(name string) bool { return !slices.Contains(strings.Split(name, "/"), "internal") }
-
-func isFollowerOrGate(name string) bool {
-	return slices.ContainsFunc(followerAndGate, func(top string) bool { return strings.HasPrefix(name+"/", top+"/") })
-}
-
-// sourcesOf parses some packages without their tests. It reads the files of all platforms, so that all count alike.
-func sourcesOf(t *testing.T, wanted func(name string) bool) (files []*ast.File) {
+// sourceLines counts the lines of a folder's Go files for all platforms, without tests and generated messages.
+func sourceLines(t *testing.T, dir string) (n int) {
 	t.Helper()
-	for _, p := range listPackages(t) {
-		if !wanted(p.name()) {
-			continue
-		}
-		entries, err := os.ReadDir(p.Dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, entry := range entries {
-			if !strings.HasSuffix(entry.Name(), ".go") || strings.HasSuffix(entry.Name(), "_test.go") {
-				continue
-			}
-			file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, entry.Name()), nil, parser.SkipObjectResolution)
-			if err != nil {
-				t.Fatal(err)
-			}
-			files = append(files, file)
-		}
-	}
-	return files
-}
-
-func countIn(files []*ast.File, count func(*ast.File) int) (n int) {
-	for _, file := range files {
-		n += count(file)
-	}
-	return n
-}
-
-// exportedNames counts the declarations that other programs can use, with the fields and methods of exported types.
-func exportedNames(file *ast.File) (n int) {
-	count := func(names ...*ast.Ident) {
-		for _, name := range names {
-			if name.IsExported() {
-				n++
-			}
-		}
-	}
-	ast.Inspect(file, func(node ast.Node) bool {
-		switch d := node.(type) {
-		case *ast.FuncDecl:
-			if d.Recv == nil || ast.IsExported(strings.TrimPrefix(types.ExprString(d.Recv.List[0].Type), "*")) {
-				count(d.Name)
-			}
-			return false
-		case *ast.ValueSpec:
-			count(d.Names...)
-			return false
-		case *ast.TypeSpec:
-			count(d.Name)
-			return d.Name.IsExported()
-		case *ast.Field:
-			count(d.Names...)
-			return false
-		}
-		return true
-	})
-	return n
-}
-
-var errorCheck = regexp.MustCompile(`^\w*[eE]rr [!=]= nil$`)
-
-// conditions counts the tests in if and case, and each further one behind && or ||. Checks for an error decide nothing.
-func conditions(file *ast.File) (n int) {
-	ast.Inspect(file, func(node ast.Node) bool {
-		switch d := node.(type) {
-		case *ast.IfStmt:
-			if !errorCheck.MatchString(types.ExprString(d.Cond)) {
-				n++
-			}
-		case *ast.CaseClause:
-			if d.List != nil {
-				n++
-			}
-		case *ast.BinaryExpr:
-			if d.Op == token.LAND || d.Op == token.LOR {
-				n++
-			}
-		}
-		return true
-	})
-	return n
-}
-
-// namedNumbers counts the constants that are defined with a number: the thresholds, and the limits and waits beside them.
-func namedNumbers(file *ast.File) (n int) {
-	ast.Inspect(file, func(node ast.Node) bool {
-		d, ok := node.(*ast.GenDecl)
-		if !ok || d.Tok != token.CONST {
-			return true
-		}
-		for _, spec := range d.Specs {
-			for _, value := range spec.(*ast.ValueSpec).Values {
-				if hasNumber(value) {
-					n++
-				}
-			}
-		}
-		return false
-	})
-	return n
-}
-
-func hasNumber(value ast.Expr) bool {
-	for node := range ast.Preorder(value) {
-		if literal, ok := node.(*ast.BasicLit); ok && (literal.Kind == token.INT || literal.Kind == token.FLOAT) {
-			return true
-		}
-	}
-	return false
-}
-
-func TestTheRatchetCounts(t *testing.T) {
-	const source = `package p
-const Days, share, name, weeks = 3, 0.5, "n", 2 * Days
-type Open struct{ A, B, c int }
-type closed struct{ D int }
-func (*Open) Do(E int) {}
-func (closed) Do() {}
-func f(a, b bool, err error) {
-	if err != nil {
-	}
-	if a && b || err != nil {
-	}
-	switch {
-	case a:
-	default:
-	}
-}`
-	file, err := parser.ParseFile(token.NewFileSet(), "p.go", source, 0)
+	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := []int{exportedNames(file), conditions(file), namedNumbers(file)}
-	if want := []int{5, 4, 3}; !slices.Equal(got, want) {
-		t.Errorf("names, conditions and numbers: got %v, want %v", got, want)
+	for _, file := range files {
+		if strings.HasSuffix(file, "_test.go") || strings.HasSuffix(file, ".pb.go") {
+			continue
+		}
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n += bytes.Count(text, []byte("\n"))
+	}
+	return n
+}
+
+func TestTheRatchetCounts(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"a.go", "a_arm64.go", "a_test.go", "a.pb.go", "a.md"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("package p\n\n// A comment.\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := sourceLines(t, dir); got != 6 {
+		t.Errorf("got %d lines, want 6", got)
 	}
 	raised := raisedNumbers("--- a/r\n+++ b/r\n-flags: 9\n-rules: 4\n+flags: 10\n+rules: 3\n")
 	if !slices.Equal(raised, []string{"flags"}) {
