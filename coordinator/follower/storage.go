@@ -9,6 +9,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 )
 
 // Storage is how a coordinator reads data files and writes to model stores. Package worker/publish implements it, so that the
@@ -28,7 +29,7 @@ type DataFiles interface {
 	// Arrivals returns the files that the training split names now.
 	Arrivals(ctx context.Context, d job.Data) ([]chain.File, error)
 	// Span returns the times of the oldest and the newest record in a training file.
-	Span(ctx context.Context, j *job.Job, f chain.File) (job.Span, error)
+	Span(ctx context.Context, j *job.Job, f chain.File) (timespan.Span, error)
 	// Select returns a snapshot with only the named training files, and the patterns that a job needs to find them.
 	Select(ctx context.Context, d job.Data, names []string) (patterns []string, snapshot []byte, err error)
 	// Merge rewrites the event files that inference servers have written. It completes an interrupted merge, or else does the

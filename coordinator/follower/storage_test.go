@@ -6,13 +6,14 @@ import (
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 )
 
 // plainStorage is followertest.Storage, which the tests of this package cannot import.
 type plainStorage struct{ Storage }
 
-func (plainStorage) Span(context.Context, *job.Job, chain.File) (job.Span, error) {
-	return job.Span{}, nil
+func (plainStorage) Span(context.Context, *job.Job, chain.File) (timespan.Span, error) {
+	return timespan.Span{}, nil
 }
 func (plainStorage) Judge(context.Context, *proto.JobStatus, string) (*chain.Rejection, error) {
 	return nil, nil

@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/internal/tracetest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -117,12 +118,12 @@ func (w *tracedWorld) verdictOf(name string) string {
 	return ""
 }
 
-func (w *tracedWorld) spanOf(name string) job.Span {
+func (w *tracedWorld) spanOf(name string) timespan.Span {
 	days := w.daysOf(name)
 	if len(days) == 0 || days[0] == -dayZero {
-		return job.Span{}
+		return timespan.Span{}
 	}
-	return job.Span{Oldest: int64(dayZero+days[0]) * tracedDay, Newest: int64(dayZero+days[len(days)-1]) * tracedDay}.WholeDays()
+	return timespan.Span{Oldest: int64(dayZero+days[0]) * tracedDay, Newest: int64(dayZero+days[len(days)-1]) * tracedDay}.WholeDays()
 }
 
 func (w *tracedWorld) findingOf(period []string) chain.Finding {
@@ -141,9 +142,9 @@ func (w *tracedWorld) findingOf(period []string) chain.Finding {
 
 // judgeDays adds the days of a job to a rejection. Like the gate, it accepts three unusual ones together, and then any other.
 func (w *tracedWorld) judgeDays(j *job.Job, r *chain.Rejection) {
-	periods := job.Periods(j.Spec.Data.Train, func(name string) (string, job.Span) { return name, w.spanOf(name) })
+	periods := timespan.Periods(j.Spec.Data.Train, func(name string) (string, timespan.Span) { return name, w.spanOf(name) })
 	unusual := slices.DeleteFunc(slices.Clone(periods), func(p []string) bool { return w.verdictOf(p[0]) != "unusual" })
-	w.changed = w.changed || len(unusual) >= job.LastingPeriods
+	w.changed = w.changed || len(unusual) >= timespan.LastingPeriods
 	w.found = nil
 	for _, p := range periods {
 		w.found = append(w.found, w.findingOf(p))
@@ -159,7 +160,7 @@ func (w *tracedWorld) judgeDays(j *job.Job, r *chain.Rejection) {
 
 // The Tables.
 
-func (w *tracedWorld) Span(_ context.Context, _ *job.Job, f chain.File) (job.Span, error) {
+func (w *tracedWorld) Span(_ context.Context, _ *job.Job, f chain.File) (timespan.Span, error) {
 	return w.spanOf(f.Name), nil
 }
 

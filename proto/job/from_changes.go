@@ -170,7 +170,7 @@ func (c *changes) embedding(name string, l lineage, old, now []embedding.Part, o
 		c.add(field+" has additional embedding tables", "they start untrained")
 	}
 	for _, p := range old {
-		was, is := &l.old.Tables[p.Table], &l.now.Tables[l.heirs[p.Table]]
+		was, is := &l.old.Tables[p.Table], &l.now.Tables[l.successors[p.Table]]
 		switch a, b := was.EmbeddingWidth(), is.EmbeddingWidth(); {
 		case a != b:
 			c.add(fmt.Sprintf("%s had %d dimensions and has %d", field, a, b), "only the dimensions that both models have are kept")

@@ -41,8 +41,8 @@ func fieldNamed(fields []Field, name string) int {
 // lineage relates the tables of a job to those of the job that it continues.
 type lineage struct {
 	old, now *embedding.Plan
-	// heirs has, for each old table, the position of the table that takes over its rows, or -1.
-	heirs []int
+	// successors has, for each old table, the position of the table that takes over its rows, or -1.
+	successors []int
 }
 
 func newLineage(before, j *Job) (l lineage, err error) {
@@ -57,7 +57,7 @@ func newLineage(before, j *Job) (l lineage, err error) {
 		tables = append(tables, embedding.Named{Name: t.Name, Width: t.EmbeddingWidth()})
 	}
 	for _, t := range l.old.Tables {
-		l.heirs = append(l.heirs, embedding.Successor(embedding.Named{Name: t.Name, Width: t.EmbeddingWidth()}, tables))
+		l.successors = append(l.successors, embedding.Successor(embedding.Named{Name: t.Name, Width: t.EmbeddingWidth()}, tables))
 	}
 	return l, nil
 }
@@ -66,13 +66,13 @@ func newLineage(before, j *Job) (l lineage, err error) {
 // rows start at zero: the product of two embeddings gives neither a gradient while both are zero.
 func (l lineage) trained() bool {
 	kept, widest := 0, 0
-	for i, heir := range l.heirs {
-		if heir >= 0 {
-			kept = max(kept, min(l.old.Tables[i].EmbeddingWidth(), l.now.Tables[heir].EmbeddingWidth()))
+	for i, successor := range l.successors {
+		if successor >= 0 {
+			kept = max(kept, min(l.old.Tables[i].EmbeddingWidth(), l.now.Tables[successor].EmbeddingWidth()))
 		}
 	}
 	for i, t := range l.now.Tables {
-		if t.Factor && !slices.Contains(l.heirs, i) {
+		if t.Factor && !slices.Contains(l.successors, i) {
 			return false // its rows are multiplied with each other
 		}
 		widest = max(widest, t.EmbeddingWidth())
@@ -84,7 +84,7 @@ func (l lineage) trained() bool {
 func (l lineage) sameRows(old, now []embedding.Part) bool {
 	return !slices.ContainsFunc(old, func(was embedding.Part) bool {
 		return !slices.ContainsFunc(now, func(p embedding.Part) bool {
-			return l.heirs[was.Table] == p.Table && was.Key == p.Key && was.Factor == p.Factor && slices.Equal(was.Dims, p.Dims) &&
+			return l.successors[was.Table] == p.Table && was.Key == p.Key && was.Factor == p.Factor && slices.Equal(was.Dims, p.Dims) &&
 				offset(was) == offset(p)
 		})
 	})

@@ -200,14 +200,6 @@ func Update(file string, earlier []byte, given Data) ([]byte, error) {
 	return writeTree(next.root)
 }
 
-// HoldoutOfLaterFiles returns the holdout that Next gives a follower's update, as arguments of --set.
-func (j *Job) HoldoutOfLaterFiles() []string {
-	if !j.boundsGiveWay() {
-		return nil
-	}
-	return []string{j.Spec.Data.Holdout.drawnEdit().set()}
-}
-
 // Retraining returns the holdout that Next gives a retraining, as arguments of --set.
 func (j *Job) Retraining() (sets []string) {
 	for _, e := range j.newestEdits() {

@@ -155,7 +155,7 @@ func TestTheAverageIsTheModelAtEveryValidation(t *testing.T) {
 	w, slots := []float32{0}, make([]float32, o.Slots(1))
 	for step := range j.Steps(records) {
 		o.Update(w, slots, []float32{-1}, optim.At(uint64(step+1)))
-		if lags, validated := w[0] < float32(step+1), j.NextValidation(records, step) == step+1; lags != validated {
+		if lags, validated := w[0] < float32(step+1), j.Sequence(records).Stop(step) == step+1; lags != validated {
 			t.Fatalf("step %d has the weight %v; validated: %v", step+1, w[0], validated)
 		}
 	}

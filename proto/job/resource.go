@@ -176,7 +176,7 @@ func ParseResource(file string, text []byte, sets []string) (*Resource, error) {
 	return r, nil
 }
 
-// WithoutResource returns the text of a job file without its Resource, which earlier versions would refuse.
+// WithoutResource returns the text of a job file without its Resource, so that a follower sees no change when only that is edited.
 func WithoutResource(file string, text []byte) ([]byte, error) {
 	root, err := parseTree(file, text)
 	if err != nil || len(cutResource(root).Content) == 0 {

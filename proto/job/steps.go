@@ -16,15 +16,6 @@ func (j *Job) Steps(trainRows int64) int64 { return j.Sequence(trainRows).Steps(
 // Samples returns how many training samples the first steps consume.
 func (j *Job) Samples(trainRows, steps int64) int64 { return j.Sequence(trainRows).Samples(steps) }
 
-// NextValidation returns the first step after the given one at which the model
-// is validated: at even distances within an epoch, and at its end.
-func (j *Job) NextValidation(trainRows, step int64) int64 { return j.Sequence(trainRows).Stop(step) }
-
-// Lane returns what one lane of a global step consists of, as Sequence.Lane does.
-func (j *Job) Lane(trainRows, step int64, lane int) (epoch, lo, hi, batch int64) {
-	return j.Sequence(trainRows).Lane(step, lane)
-}
-
 // BaseVersion returns the version that a global step is computed on: with a
 // pipeline of depth k that after step-1-k, but none before first, the version
 // that the tables were formed at.

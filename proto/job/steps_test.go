@@ -22,7 +22,7 @@ func TestLaneExamples(t *testing.T) {
 		{3, 1, 20, 22, 5, 0}, {3, 1, 24, 25, 5, 3}, // the short last batch
 		{4, 2, 0, 3, 10, 0}, // the next epoch
 	} {
-		epoch, lo, hi, batch := j.Lane(25, c.step, c.lane)
+		epoch, lo, hi, batch := j.Sequence(25).Lane(c.step, c.lane)
 		if epoch != c.epoch || lo != c.lo || hi != c.hi || batch != c.batch {
 			t.Errorf("step %d lane %d: epoch %d [%d,%d) of %d, want %+v", c.step, c.lane, epoch, lo, hi, batch, c)
 		}
@@ -41,7 +41,7 @@ func TestLanesCoverEveryEpochOnce(t *testing.T) {
 		for step := int64(1); step <= j.Steps(rows); step++ {
 			first := next
 			for lane := range j.Spec.Train.Lanes {
-				epoch, lo, hi, batch := j.Lane(rows, step, lane)
+				epoch, lo, hi, batch := j.Sequence(rows).Lane(step, lane)
 				if epoch != last && lane == 0 && lo == 0 {
 					first, next, last = 0, 0, epoch
 				}
@@ -72,7 +72,7 @@ func TestLaneOutsideTheJobIsABug(t *testing.T) {
 					t.Errorf("%+v: no panic", c)
 				}
 			}()
-			j.Lane(c.rows, c.step, c.lane)
+			j.Sequence(c.rows).Lane(c.step, c.lane)
 		}()
 	}
 }

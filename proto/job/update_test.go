@@ -43,7 +43,7 @@ func TestAJobWithOnlyBoundsCanBeFollowedAndUpdated(t *testing.T) {
 		}
 		return j
 	}
-	followed := parsed(old, append(parsed(old).HoldoutOfLaterFiles(), "from.model=before", "data.train=[today.csv]")...)
+	followed := parsed(old, parsed(old).Spec.Data.Holdout.drawnEdit().set(), "from.model=before", "data.train=[today.csv]")
 	text, err := Update("job.yaml", old, Data{Train: []string{"today.csv"}})
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
@@ -42,11 +43,11 @@ func timedFiles(ctx context.Context, d job.Data, patterns []string) (all []timed
 	}
 	var newest int64
 	for _, f := range named {
-		newest = max(newest, job.FolderSpan(f.name).Newest)
+		newest = max(newest, timespan.FolderSpan(f.name).Newest)
 	}
 	young := newest - int64((d.LabelDelay.Days+marginDays)*24*60*60)
 	for i, f := range named {
-		folder := job.FolderSpan(f.name)
+		folder := timespan.FolderSpan(f.name)
 		if folder.Dated() && folder.Newest < young {
 			f.oldest, f.newest = folder.Oldest, folder.Newest
 			all = append(all, f)
@@ -175,12 +176,12 @@ func exportedAgain(waiting, files []timedFile) bool {
 	return len(waiting) > 0
 }
 
-func (f timedFile) span() job.Span { return job.Span{Oldest: f.oldest, Newest: f.newest} }
+func (f timedFile) span() timespan.Span { return timespan.Span{Oldest: f.oldest, Newest: f.newest} }
 
 // table returns the folder above the file's partitions.
 func (f timedFile) table() string {
 	name := f.location
-	for job.InPartition(name) || job.FolderSpan(path.Dir(name)+"/file").Dated() {
+	for timespan.InPartition(name) || timespan.FolderSpan(path.Dir(name)+"/file").Dated() {
 		name = path.Dir(name)
 	}
 	return path.Dir(name)
@@ -222,7 +223,7 @@ func presentNames(ctx context.Context, d job.Data, names []string) (present, los
 
 // partitionOf returns the folder of a file, and whether that is named like a partition, as in dt=2026-03-01.
 func partitionOf(name string) (folder string, ok bool) {
-	bare := job.BareName(name)
+	bare := timespan.BareName(name)
 	folder, _ = path.Split(bare)
-	return folder + name[len(bare):], job.InPartition(bare)
+	return folder + name[len(bare):], timespan.InPartition(bare)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
@@ -14,9 +15,9 @@ const datedBytesMax = 1 << 30
 
 // SpanOf returns the times of the records in a training file of a job: those that its folders stand for, or else those of the
 // time column, or else the date in its name. A file that cannot be read has only its name, and its job will say what is wrong.
-func (v Inventory) SpanOf(ctx context.Context, j *job.Job, f discovery.Arrived) (job.Span, error) {
-	folder := job.FolderSpan(f.Name)
-	named := func(pattern string) bool { return job.FolderSpan(job.BareName(pattern)+"/file") == folder }
+func (v Inventory) SpanOf(ctx context.Context, j *job.Job, f discovery.Arrived) (timespan.Span, error) {
+	folder := timespan.FolderSpan(f.Name)
+	named := func(pattern string) bool { return timespan.FolderSpan(timespan.BareName(pattern)+"/file") == folder }
 	// A date in the name of the whole table tells no file from another.
 	if patterns := j.Spec.Data.Train; folder.Dated() && (len(patterns) > 1 || !slices.ContainsFunc(patterns, named)) {
 		return folder, nil
@@ -26,11 +27,11 @@ func (v Inventory) SpanOf(ctx context.Context, j *job.Job, f discovery.Arrived) 
 			return span, err
 		}
 	}
-	return job.NameSpan(f.Name), nil
+	return timespan.NameSpan(f.Name), nil
 }
 
 // RecordSpan returns the times in the time column of some files, if the job has one and they can be read.
-func (v Inventory) RecordSpan(ctx context.Context, j *job.Job, files []string) (span job.Span, err error) {
+func (v Inventory) RecordSpan(ctx context.Context, j *job.Job, files []string) (span timespan.Span, err error) {
 	d := j.Spec.Data
 	if j.TimeColumn() == "" {
 		return span, nil
@@ -38,7 +39,7 @@ func (v Inventory) RecordSpan(ctx context.Context, j *job.Job, files []string) (
 	d.Train, d.Order = files, ""
 	span.Oldest, span.Newest, err = v.TimeSpan(ctx, d, j.TimeColumn())
 	if errors.As(err, new(*InputError)) {
-		return job.Span{}, nil
+		return timespan.Span{}, nil
 	}
 	return span.WholeDays(), err
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/report"
 )
@@ -21,7 +22,7 @@ func (a amount) plus(b amount) amount { return amount{a.records + b.records, a.w
 
 func (a amount) per(n float64) amount { return amount{a.records / n, a.weight / n} }
 
-func spanOf(f report.FileStats) job.Span { return job.Span{Oldest: f.Oldest, Newest: f.Time} }
+func spanOf(f report.FileStats) timespan.Span { return timespan.Span{Oldest: f.Oldest, Newest: f.Time} }
 
 // bounds returns the least and the most of some amounts, of which there is one at least.
 func bounds(all []amount) (least, most amount) {
@@ -59,9 +60,9 @@ type usualAmounts struct {
 	piecewise, undated bool
 }
 
-func (h history) amounts(own job.Span) (all usualAmounts) {
+func (h history) amounts(own timespan.Span) (all usualAmounts) {
 	pieces := 0
-	var last job.Span
+	var last timespan.Span
 	for _, f := range h.files {
 		continues := last.SameDay(spanOf(f))
 		last = spanOf(f)

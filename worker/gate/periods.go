@@ -10,16 +10,17 @@ import (
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/report"
 )
 
-// period is the files that are checked together: see job.Periods.
+// period is the files that are checked together: see timespan.Periods.
 type period struct {
 	files []string
 	bytes int64
-	span  job.Span
+	span  timespan.Span
 	// name is that of the only file, of a folder that has only these, or of the first file.
 	name string
 }
@@ -43,7 +44,7 @@ func (e *examination) periodsIn(ctx context.Context, d job.Data) ([]period, erro
 
 // periodsOf groups some files of the job.
 func (e *examination) periodsOf(ctx context.Context, files []discovery.Arrived) (all []period, err error) {
-	spans := map[string]job.Span{}
+	spans := map[string]timespan.Span{}
 	inFolder := map[string]int{}
 	for _, f := range files {
 		inFolder[folderOf(f.Name)]++
@@ -59,7 +60,7 @@ func (e *examination) periodsOf(ctx context.Context, files []discovery.Arrived) 
 		}
 		spans[f.Name] = span
 	}
-	for _, group := range job.Periods(files, func(f discovery.Arrived) (string, job.Span) { return f.Name, spans[f.Name] }) {
+	for _, group := range timespan.Periods(files, func(f discovery.Arrived) (string, timespan.Span) { return f.Name, spans[f.Name] }) {
 		p := period{name: Name(group[0].Name)}
 		for _, f := range group {
 			p.files = append(p.files, f.Name)
@@ -67,7 +68,7 @@ func (e *examination) periodsOf(ctx context.Context, files []discovery.Arrived) 
 			p.span = p.span.With(spans[f.Name])
 		}
 		folder := folderOf(group[0].Name)
-		own := job.FolderSpan(p.name).Dated() || job.InPartition(p.name)
+		own := timespan.FolderSpan(p.name).Dated() || timespan.InPartition(p.name)
 		if own && len(group) > 1 && inFolder[folder] == len(group) && folderOf(group[len(group)-1].Name) == folder {
 			p.name = folder
 		}
@@ -222,7 +223,7 @@ func (e *examination) prolongs() bool {
 func (w *walk) check(ctx context.Context, m *measured, p period, score bool) (err error) {
 	m.short = sync.OnceValue(func() bool {
 		span := p.span
-		if span.Seconds() >= shortDay && job.FolderSpan(p.files[0]).Dated() {
+		if span.Seconds() >= shortDay && timespan.FolderSpan(p.files[0]).Dated() {
 			span, err = w.inventory.RecordSpan(ctx, w.Job, p.files)
 		}
 		return span.Dated() && span.Seconds() < shortDay

@@ -1,6 +1,6 @@
 package gate
 
-// All numbers that decide a verdict, besides the settings in job.Gate and job.LastingPeriods. A check fails only if a difference is
+// All numbers that decide a verdict, besides the settings in job.Gate and timespan.LastingPeriods. A check fails only if a difference is
 // both beyond its threshold and too large to be chance.
 const (
 	// window is how many recent periods are the reference: two weeks of days.

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 	"github.com/fathom-train/fathom/worker/report"
 )
 
@@ -43,12 +44,12 @@ func TestAnotherUnitIsUnusualUntilItLasts(t *testing.T) {
 		m := prices(2000, 6000, true)
 		m.Digest = digest
 		passed := w.step(m)
-		if lasts := i+1 == job.LastingPeriods; (len(passed) > 0) != lasts || m.plausible == lasts {
+		if lasts := i+1 == timespan.LastingPeriods; (len(passed) > 0) != lasts || m.plausible == lasts {
 			t.Fatalf("on day %d, %d periods pass, and the failures are %v", i+1, len(passed), m.failures)
 		}
 		e.enter(passed, true)
 	}
-	if len(e.findings) != job.LastingPeriods || !e.findings[0].Refit {
+	if len(e.findings) != timespan.LastingPeriods || !e.findings[0].Refit {
 		t.Errorf("the findings are %+v", e.findings)
 	}
 }

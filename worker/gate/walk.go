@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 	"github.com/fathom-train/fathom/worker/report"
 )
 
@@ -52,7 +53,7 @@ func (w *walk) extendRow(m *measured) (accepted []*measured) {
 	if trial := *m; len(w.row) > 0 && len(w.failures(&trial, others, failed)) > 0 {
 		w.row = nil
 	}
-	if w.row = append(w.row, m); len(w.row) < job.LastingPeriods {
+	if w.row = append(w.row, m); len(w.row) < timespan.LastingPeriods {
 		return nil
 	}
 	accepted, w.row = w.row, nil

@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -18,11 +19,11 @@ import (
 )
 
 // Span implements follower.Storage.
-func (*Publisher) Span(ctx context.Context, j *job.Job, f chain.File) (job.Span, error) {
+func (*Publisher) Span(ctx context.Context, j *job.Job, f chain.File) (timespan.Span, error) {
 	span, err := dataset.Inventory{}.SpanOf(ctx, j, discovery.Arrived{Name: f.Name, Size: f.Size})
 	if err != nil && ctx.Err() == nil && !bucket.Passing(err, false) { // a coordinator may lack the scratch space that a worker has
 		slog.Warn("the times of a file cannot be read here, so only its name dates it", "file", gate.Name(f.Name), "error", err)
-		return job.NameSpan(f.Name), nil
+		return timespan.NameSpan(f.Name), nil
 	}
 	return span, err
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 )
 
 // File is one version of a data file, as a follower has found it, with what the follower has learned about it since.
@@ -19,7 +19,7 @@ type File struct {
 	// Version changes whenever the file is written.
 	Version string `json:"version,omitempty"`
 	// Span has the times of its records, if it belongs to a table that has times.
-	job.Span
+	timespan.Span
 	// Records and Digest identify the records of a period, whatever files they are in. Only the period's first file has them.
 	Records int64  `json:"records,omitempty"`
 	Digest  string `json:"digest,omitempty"`
@@ -59,7 +59,7 @@ type File struct {
 	oldFileFlags
 }
 
-func bare(name string) string { return job.BareName(name) }
+func bare(name string) string { return timespan.BareName(name) }
 
 // The states of a link.
 const (

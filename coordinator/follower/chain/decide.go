@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 )
 
 // Table is what a follower has found when it last looked.
@@ -81,7 +81,7 @@ func (c Chain) Decide(t Table) *Plan {
 	}
 	periods := slices.Collect(slices.Chunk(open, 1))
 	if t.Periods {
-		periods = job.Periods(open, func(i int) (string, job.Span) { return t.Settled[i].Name, t.Settled[i].Span })
+		periods = timespan.Periods(open, func(i int) (string, timespan.Span) { return t.Settled[i].Name, t.Settled[i].Span })
 	}
 	for _, period := range periods {
 		p.decidePeriod(period, linked)
@@ -115,7 +115,7 @@ func (p *Plan) decidePeriod(period []int, linked []linkedFile) {
 		all[at].order = append(all[at].order, i)
 	}
 	// Numbered files outside a partition may be those of many days.
-	whole := spanOf(files).Dated() || job.InPartition(files[0].Name)
+	whole := spanOf(files).Dated() || timespan.InPartition(files[0].Name)
 	grown := whole && slices.ContainsFunc(all, func(d Decision) bool { return d.State == New && d.Action == Update })
 	for i, d := range all {
 		if grown && (d.State.In(Unusual, Unfinished) || d.State == HeldBack && d.linked[0].file.Short) {
@@ -179,7 +179,7 @@ func (p *Plan) decideFile(f *File, k linkedFile, stale bool) Decision {
 // an alarm without end would hide the next one. So it ends once some later models are there. A file that replaces learned records
 // may be an erasure, which those models lack.
 func (p *Plan) alarms(f File, k linkedFile) bool {
-	recent := p.chain.settled(job.LastingPeriods) < k.link.Number
+	recent := p.chain.settled(timespan.LastingPeriods) < k.link.Number
 	untold := p.Untold > 0 && k.link.Number >= p.Untold
 	return recent || untold || f.Replaces > 0 || k.file.Replaces > 0
 }
@@ -230,7 +230,7 @@ func (p *Plan) after(newest int64, states ...FileState) (all []*Decision) {
 // else if they recur. With a label delay, later days are in the model before the labels of these are judged.
 func (p *Plan) retakeWhatLasts() {
 	row := p.after(p.known.matured, Unusual, Unfinished)
-	if len(row) >= job.LastingPeriods {
+	if len(row) >= timespan.LastingPeriods {
 		newest := row[len(row)-1].Files
 		name := bare(newest[len(newest)-1].Name)
 		if !slices.ContainsFunc(p.chain, func(l Link) bool { return l.Retook == name }) {
@@ -243,7 +243,7 @@ func (p *Plan) retakeWhatLasts() {
 	}
 	for _, d := range p.after(p.known.newest, Unusual) {
 		span := spanOf(d.Files)
-		weekAgo := job.Span{Oldest: span.Oldest - 7*daySeconds, Newest: span.Newest - 7*daySeconds}
+		weekAgo := timespan.Span{Oldest: span.Oldest - 7*daySeconds, Newest: span.Newest - 7*daySeconds}
 		alike := func(other Decision) bool { return other.State == Unusual && spanOf(other.Files).SameDay(weekAgo) }
 		if d.Action == Nothing && slices.ContainsFunc(p.Decisions, alike) {
 			d.Action, d.Reason = Update, "it is unusual, as was the same day of the week before, and so counts as ordinary"
@@ -266,7 +266,7 @@ func (p *Plan) holdWhatIsOverdue() {
 	if newest.State == Unfinished && len(lacking) > 1 {
 		finished = lacking[len(lacking)-2]
 	}
-	patience := job.LastingPeriods + int(p.Delay.Seconds()/daySeconds)
+	patience := timespan.LastingPeriods + int(p.Delay.Seconds()/daySeconds)
 	switch {
 	case newest.Action == Update, finished.Action == Update:
 	case finished.State == Unusual:
@@ -283,7 +283,7 @@ func (p *Plan) Dated() bool { return p.known.newest > 0 }
 
 // Ahead returns the newest learned time if records of the present would be too old for an update, and otherwise the zero time.
 func (p *Plan) Ahead(now time.Time) time.Time {
-	if !p.known.old(job.Span{Oldest: now.Unix(), Newest: now.Unix()}) {
+	if !p.known.old(timespan.Span{Oldest: now.Unix(), Newest: now.Unix()}) {
 		return time.Time{}
 	}
 	return time.Unix(p.known.newest, 0).UTC()

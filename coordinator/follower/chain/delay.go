@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 )
 
 // With a label delay, a job trains on records of earlier files, and the records of its own files wait.
@@ -38,7 +38,7 @@ func (c Chain) Superseded(present []File, skipped ...string) func(name string) b
 	there := byName(present)
 	barred := map[string]bool{} // by folder
 	for _, name := range append(c.Barred(), skipped...) {
-		if there[bare(name)].Name != "" && job.InPartition(name) {
+		if there[bare(name)].Name != "" && timespan.InPartition(name) {
 			barred[path.Dir(bare(name))] = true
 		}
 	}
@@ -64,7 +64,7 @@ func (c Chain) Replacements(delay time.Duration) (names []string) {
 func (c Chain) BeforeChange(l *Link, delay time.Duration) (names []string) {
 	change := spanOf(l.Files)
 	matured := change.Seconds() - int64(delay.Seconds())
-	if l.Retook == "" || !change.Dated() || matured <= (job.LastingPeriods-1)*daySeconds {
+	if l.Retook == "" || !change.Dated() || matured <= (timespan.LastingPeriods-1)*daySeconds {
 		return nil
 	}
 	for _, k := range c.learned() {

@@ -5,7 +5,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 )
 
 // A follower compares the table with what it has learned. New periods at the end give an update. Whatever else differs is a
@@ -97,7 +97,7 @@ func related(entries []linkedFile) (groups [][]linkedFile) {
 			rewritten[path.Dir(bare(k.file.Name))] = true
 		}
 	}
-	all := job.Periods(entries, func(k linkedFile) (string, job.Span) {
+	all := timespan.Periods(entries, func(k linkedFile) (string, timespan.Span) {
 		if folder := path.Dir(bare(k.file.Name)); rewritten[folder] {
 			return folder, k.file.Span
 		}
@@ -115,7 +115,7 @@ func related(entries []linkedFile) (groups [][]linkedFile) {
 		p, q = root(p), root(q)
 		first[max(p, q)] = min(p, q)
 	}
-	spans := make([]job.Span, len(all))
+	spans := make([]timespan.Span, len(all))
 	named := map[string]int{}
 	for p, period := range all {
 		first[p] = p

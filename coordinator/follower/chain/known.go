@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 )
 
 // known is what the files that are there tell about those that the chain has.
@@ -20,7 +20,7 @@ type known struct {
 	// changed is when the last lasting change began, or 0.
 	changed int64
 	// spans are those of the learned periods up to newest.
-	spans []job.Span
+	spans []timespan.Span
 	// gone are the periods of the learned files that are no longer as they were.
 	gone []gonePeriod
 	// goneAside are the periods that were rolled back, left out or unusual, and of which a file has since changed or gone. Their
@@ -32,7 +32,7 @@ type gonePeriod struct {
 	link  *Link // nil for a learned period
 	files []File
 	names map[string]File
-	span  job.Span
+	span  timespan.Span
 }
 
 func newGonePeriod(l *Link, files []File) gonePeriod {
@@ -122,7 +122,7 @@ func (p *Plan) Rewriting() bool {
 // mayBeIn reports whether a file may have records of the period.
 func (p gonePeriod) mayBeIn(f File, byTime bool) bool {
 	// Without times, only a table's log or a partition says that.
-	rewritten := !f.Dated() && (f.Rewritten || job.IsPart(f.Name))
+	rewritten := !f.Dated() && (f.Rewritten || timespan.IsPart(f.Name))
 	return p.names[bare(f.Name)].Name != "" || byTime && p.span.Overlaps(f.Span) || rewritten && path.Dir(bare(p.files[0].Name)) == path.Dir(bare(f.Name))
 }
 
@@ -150,7 +150,7 @@ func (k *known) goneAsideOf(f File, at linkedFile) *gonePeriod {
 
 // old reports whether the model has learned a lasting change after some records, or too many days, for them to give an update.
 // A pause does not count, so neither does the distance to a few days with a wrong date.
-func (k *known) old(s job.Span) bool {
+func (k *known) old(s timespan.Span) bool {
 	var later int64
 	for _, learned := range k.spans {
 		later += max(0, min(learned.Newest-s.Newest, max(learned.Seconds()+1, daySeconds)))

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 )
 
 func periods(files []File) [][]File {
-	return job.Periods(files, func(f File) (string, job.Span) { return f.Name, f.Span })
+	return timespan.Periods(files, func(f File) (string, timespan.Span) { return f.Name, f.Span })
 }
 
 // Periods groups the files of a table's link. Each file of any other link stands by itself.
@@ -19,7 +19,7 @@ func (l *Link) Periods() [][]File {
 	return slices.Collect(slices.Chunk(l.Files, 1))
 }
 
-func spanOf(files []File) (all job.Span) {
+func spanOf(files []File) (all timespan.Span) {
 	for _, f := range files {
 		all = all.With(f.Span)
 	}
@@ -58,7 +58,9 @@ func (c Chain) learned() (all []linkedFile) {
 	return all
 }
 
-func spanInName(name string) job.Span { return cmp.Or(job.FolderSpan(name), job.NameSpan(name)) }
+func spanInName(name string) timespan.Span {
+	return cmp.Or(timespan.FolderSpan(name), timespan.NameSpan(name))
+}
 
 func filesOf(linked []linkedFile) (files []File) {
 	for _, k := range linked {

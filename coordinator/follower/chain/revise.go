@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 )
 
 // Revision says that the table has other records for some periods of a link than its model has learned.
@@ -278,7 +278,7 @@ func Called(files []File) string {
 	if len(files) == 1 {
 		return name
 	}
-	own := job.FolderSpan(name).Dated() || job.InPartition(name)
+	own := timespan.FolderSpan(name).Dated() || timespan.InPartition(name)
 	if own && len(periods(files)) == 1 && path.Dir(bare(files[len(files)-1].Name)) == path.Dir(name) {
 		return name[:len(name)-len(path.Base(name))-1]
 	}
@@ -304,7 +304,7 @@ func (p *Plan) Deleted() []Link {
 		// same records under their right date, on which no contest with the model that has learned them would be fair.
 		for i, f := range l.Files {
 			if f.Deleted && f.Oldest > t.newest {
-				l.Files[i].Span = job.Span{}
+				l.Files[i].Span = timespan.Span{}
 				l.Revision.From = c.Head().Number + 1
 			}
 		}

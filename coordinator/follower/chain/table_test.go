@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 )
 
 // The traces of package follower show what becomes of a table. These are the cases that they cannot reach.
@@ -15,7 +15,7 @@ import (
 // days returns a file for each of some days.
 func days(first, last int64) (all []File) {
 	for day := first; day <= last; day++ {
-		span := job.Span{Oldest: (20_000 + day) * daySeconds, Newest: (20_000 + day) * daySeconds}.WholeDays()
+		span := timespan.Span{Oldest: (20_000 + day) * daySeconds, Newest: (20_000 + day) * daySeconds}.WholeDays()
 		all = append(all, File{Name: fmt.Sprintf("d=%d/a", day), Span: span})
 	}
 	return all
@@ -42,7 +42,7 @@ func TestOnlyALaterDayFinishesAShortOne(t *testing.T) {
 	midnight := days(4, 4)[0].Oldest
 	var hours []File
 	for hour := range int64(2) {
-		span := job.Span{Oldest: midnight + 3600*hour, Newest: midnight + 3600*hour + 3599}
+		span := timespan.Span{Oldest: midnight + 3600*hour, Newest: midnight + 3600*hour + 3599}
 		hours = append(hours, File{Name: fmt.Sprint("d=4/", hour), Span: span, HeldBack: "it has few records", State: Unfinished, Short: true})
 	}
 	c := append(learnedDays(1, 3), Link{Number: 2, State: Aside, Cause: Failed, Job: "m", Table: true, Files: hours})
@@ -58,7 +58,7 @@ func TestOnlyALaterDayFinishesAShortOne(t *testing.T) {
 
 // The days of a lasting change are learned as one, so its first day must not be too late for an update by then.
 func TestALastingChangeBeginsWithinTheLateness(t *testing.T) {
-	if (job.LastingPeriods-1)*daySeconds > lateSeconds || lastingMax < job.LastingPeriods {
+	if (timespan.LastingPeriods-1)*daySeconds > lateSeconds || lastingMax < timespan.LastingPeriods {
 		t.Error("the thresholds do not fit together")
 	}
 }

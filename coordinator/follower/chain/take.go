@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 )
 
 // Limits of the files that a job can name, so that its spec and the link fit into one write. A table's link may have more.
@@ -110,7 +111,7 @@ type waiting struct {
 // waiting returns the files of the next job. If they are too many, an update has the oldest. A first job has the newest, because its
 // holdout lies among those, and the others then count as a backfill.
 func (p *Plan) waiting() (all []waiting) {
-	newest := job.Span{Oldest: p.known.newest, Newest: p.known.newest}
+	newest := timespan.Span{Oldest: p.known.newest, Newest: p.known.newest}
 	for i, d := range p.Decisions {
 		for n, f := range d.Files {
 			w := waiting{File: f, Decision: &p.Decisions[i], at: d.order[n]}

@@ -2,7 +2,7 @@ package chain
 
 import "time"
 
-// All numbers that decide what becomes of a period, besides job.LastingPeriods and those in the gate's file of this name.
+// All numbers that decide what becomes of a period, besides timespan.LastingPeriods and those in the gate's file of this name.
 const (
 	daySeconds = 24 * 60 * 60
 	// lateSeconds is how much the model may have learned after some records for those to still give an update. That covers a Friday's

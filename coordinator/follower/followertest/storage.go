@@ -9,15 +9,18 @@ import (
 	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 )
 
 // Storage is for a fake to embed. Its files have no times, its gate passes everything, and its models are never damaged or
 // withdrawn. The fake adds the methods that list files and publish models. A method that neither has panics.
 type Storage struct{ follower.Storage }
 
-func (Storage) SetDispatcher(*remote.Dispatcher)                             {}
-func (Storage) Span(context.Context, *job.Job, chain.File) (job.Span, error) { return job.Span{}, nil }
-func (Storage) Merge(context.Context, follower.MergeOrder) (bool, error)     { return false, nil }
+func (Storage) SetDispatcher(*remote.Dispatcher) {}
+func (Storage) Span(context.Context, *job.Job, chain.File) (timespan.Span, error) {
+	return timespan.Span{}, nil
+}
+func (Storage) Merge(context.Context, follower.MergeOrder) (bool, error) { return false, nil }
 func (Storage) Judge(context.Context, *proto.JobStatus, string) (*chain.Rejection, error) {
 	return nil, nil
 }

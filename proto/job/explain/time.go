@@ -46,7 +46,7 @@ func roughly(seconds float64) string {
 
 // trainingSeconds estimates all steps of a training on so many records, or without records one full batch.
 func trainingSeconds(j *job.Job, m cost.Machines, records int64, workers int) (seconds float64, err error) {
-	stages := []job.BatchStage{{j.Spec.Train.BatchSize, 1}}
+	stages := []job.BatchStage{{Batch: j.Spec.Train.BatchSize, Steps: 1}}
 	if records > 0 {
 		stages = j.BatchStages(records)
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/proto/job/timespan"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -46,7 +47,7 @@ func Select(ctx context.Context, d job.Data, names []string) (patterns []string,
 	defer in.Close() // read only
 	wanted := map[string]bool{}
 	for _, name := range names {
-		wanted[job.BareName(name)] = true
+		wanted[timespan.BareName(name)] = true
 	}
 	snapshot := storage.Snapshot{storage.Selection: {}}
 	for _, pattern := range d.Train {
@@ -55,7 +56,7 @@ func Select(ctx context.Context, d job.Data, names []string) (patterns []string,
 			return nil, nil, err
 		}
 		found = slices.DeleteFunc(found, func(f storage.File) bool {
-			name := job.BareName(f.NameIn(d.Root, pattern))
+			name := timespan.BareName(f.NameIn(d.Root, pattern))
 			defer delete(wanted, name)
 			return !wanted[name]
 		})
@@ -67,7 +68,7 @@ func Select(ctx context.Context, d job.Data, names []string) (patterns []string,
 	}
 	// A file that is gone fails the job, which is then tried again like any other.
 	for _, name := range names {
-		if wanted[job.BareName(name)] {
+		if wanted[timespan.BareName(name)] {
 			if len(patterns) == 0 {
 				patterns = d.Train[:1]
 			}

@@ -1,4 +1,8 @@
-package job
+// Package timespan finds the times that data files cover, and groups the files into periods.
+//
+// A warehouse cuts a day into any number of files. So the publishing gate and a follower go by periods: the files of one day,
+// or in a table without times the parts of one export.
+package timespan
 
 import (
 	"cmp"
@@ -10,8 +14,7 @@ import (
 	"time"
 )
 
-// A warehouse cuts a day into any number of files. So the publishing gate and a follower go by periods: the files of one day,
-// or in a table without times the parts of one export.
+const daySeconds = 24 * 60 * 60
 
 // Span has the Unix times of the oldest and the newest records of some files. It is zero if they are unknown.
 type Span struct {
