@@ -6,8 +6,6 @@ import (
 	"context"
 	"fmt"
 	"time"
-
-	"github.com/fathom-train/fathom/e2e/internal/hold"
 )
 
 // What a test does to a running cluster takes time, in which the run may end. So a test that needs the run to go on
@@ -59,20 +57,4 @@ func (r *Run) SlowBetween(version, last uint64, limit time.Duration) (leader Chi
 	leader, atFullSpeed = r.HeldPast(version, limit)
 	r.Gate.SlowUpTo(last)
 	return leader, atFullSpeed
-}
-
-// SlowPast is SlowBetween without a last version.
-//
-// Deprecated: the run may end before the test has acted. Use SlowBetween.
-func (r *Run) SlowPast(version uint64, limit time.Duration) (leader Child, atFullSpeed func()) {
-	r.T.Helper()
-	return r.SlowBetween(version, hold.NoLimit, limit)
-}
-
-// Slow lets the workers go slowly until atFullSpeed is called.
-//
-// Deprecated: the run may end before the test has acted. Use SlowBetween.
-func (r *Run) Slow() (atFullSpeed func()) {
-	r.Gate.SlowUpTo(hold.NoLimit)
-	return r.Gate.Open
 }
