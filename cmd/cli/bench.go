@@ -223,7 +223,7 @@ func trainMeasured(ctx context.Context, a *app.App, j *job.Job, dir string, how 
 		return cmp.Or(err, errors.New("the coordinator stopped reporting before the job had ended"))
 	})
 	if started && !errors.Is(err, context.Canceled) {
-		return explainFailure(a, err, dir)
+		return explainFailure(err, dir)
 	}
 	return err
 }

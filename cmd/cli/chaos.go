@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // chaosFlags are the flags of fathom chaos.
@@ -140,7 +141,7 @@ func trainFor(ctx context.Context, a *app.App, j *job.Job, dir string, f *chaosF
 	}
 	if j.Spec.Checkpoint.Dir == "" && j.FollowsRules() { // those defaults keep the best epoch in a checkpoint
 		j = new(*j)
-		j.Spec.Checkpoint.Dir = filepath.Join(dir, train.CheckpointsDir)
+		j.Spec.Checkpoint.Dir = filepath.Join(dir, trained.CheckpointsDir)
 	}
 	p := progress.New(io.Discard, f.run.output == app.OutputJSON, a.Now)
 	training := train.Session{Progress: p}
@@ -164,7 +165,7 @@ func trainFor(ctx context.Context, a *app.App, j *job.Job, dir string, f *chaosF
 	if training.Cluster == nil {
 		return nil, nil, err
 	}
-	return s, training.Cluster.Restarts(), explainFailure(a, err, dir)
+	return s, training.Cluster.Restarts(), explainFailure(err, dir)
 }
 
 // watching is a progress that tells the maker of faults, too.

@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/report/jobtest"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // plant writes a file, and returns a check that it is unchanged.
@@ -100,7 +101,7 @@ func TestAPageReplacesOnlyAPage(t *testing.T) {
 func TestARunDeletesOnlyItsClustersData(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	plant(t, filepath.Join(dir, train.JobFile), jobtest.Spec)
+	plant(t, filepath.Join(dir, trained.JobFile), jobtest.Spec)
 	intact := plant(t, filepath.Join(dir, train.DataDir, "days", "1.csv"), "label\n1\n")
 	if code, _, errs := command(t, nil, "run", "--resume", "--workdir", dir); code != app.ExitInput {
 		t.Errorf("a user's folder is taken for the servers' logs: code %d, errors %q", code, errs)

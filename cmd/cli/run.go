@@ -104,7 +104,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
   fathom run clicks/ --follow --once`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.job.Check(cmd); err != nil {
+			if err := f.job.Check(cmd, "publish", "keep-models", "new-only"); err != nil {
 				return err
 			}
 			f.resume = f.resume || f.fromCheckpoint
@@ -269,9 +269,9 @@ func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f 
 	training.Force = !f.failOnGate
 	defer training.Close()
 	if !f.noExport {
-		training.ExportDir = filepath.Join(dir, train.ArtifactDir)
+		training.ExportDir = filepath.Join(dir, trained.ModelDir)
 	} else if f.compare { // which scores the model
-		training.ExportDir = filepath.Join(baselines, train.ArtifactDir)
+		training.ExportDir = filepath.Join(baselines, trained.ModelDir)
 	}
 	var models []*finish.Model
 	var times *report.Profile
@@ -305,7 +305,7 @@ func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f 
 	})
 	p.Close()
 	if err != nil {
-		return explainFailure(a, err, dir)
+		return explainFailure(err, dir)
 	}
 	var results []*report.Result
 	var heldBack []error
@@ -318,7 +318,7 @@ func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f 
 		results = append(results, m.Result)
 	}
 	told := train.Outcome(j, results, train.WithCommand(cpu), training.Cluster.Restarts(), times)
-	if err := report.WriteFile(filepath.Join(dir, train.ResultFile), told); err != nil {
+	if err := report.WriteFile(filepath.Join(dir, report.ResultFile), told); err != nil {
 		return err
 	}
 	if err := keepRuns(a, j, dir, results, board); err != nil {
@@ -387,7 +387,7 @@ func environment(c train.Cluster) string {
 }
 
 // explainFailure adds where to look, unless the error says it all.
-func explainFailure(a *app.App, err error, dir string) error {
+func explainFailure(err error, dir string) error {
 	switch app.ExitCode(err) {
 	case app.ExitFailed:
 		return fmt.Errorf("%w\nthe logs are in %s", err, text.Line(filepath.Join(dir, "logs")))

@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // runFollowing trains on every new file until it is interrupted, or has caught up. It resumes in a working directory that it
@@ -87,7 +88,7 @@ func runFollowing(ctx context.Context, a *app.App, path string, sets []string, f
 		}
 		return whileServing(ctx, a, control, j, dir, f, func(ctx context.Context) error { return keepFollowing(ctx, a, control, dir, f.output) })
 	})
-	err = explainFailure(a, err, dir)
+	err = explainFailure(err, dir)
 	if app.ExitCode(err) == app.ExitInterrupted && f.once {
 		return fmt.Errorf("%w --once", err)
 	}
@@ -99,7 +100,7 @@ func runFollowing(ctx context.Context, a *app.App, path string, sets []string, f
 
 // prepareFollowing reads the job of a local follower, and stores it in its working directory.
 func prepareFollowing(ctx context.Context, a *app.App, path string, sets []string, dir string, f *runFlags) (*proto.FollowJob, *job.Job, error) {
-	f.job.Publish = cmp.Or(f.job.Publish, filepath.Join(dir, train.ModelsDir))
+	f.job.Publish = cmp.Or(f.job.Publish, filepath.Join(dir, trained.StoreDir))
 	s, err := a.SourceFor(path, sets, &f.job)
 	if err != nil {
 		return nil, nil, err

@@ -46,7 +46,7 @@ func (f *runFlags) brief() bool { return f.once && !f.verbose }
 func catchUp(ctx context.Context, a *app.App, c control.API, j *job.Job, dir string, o app.Output) error {
 	patience := min(troublePatience, j.Spec.Cluster.OutageLimit())
 	untroubled := a.Now()
-	return cluster.TellEventsUntil(ctx, a, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
+	return cluster.TellEvents(ctx, a, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
 		if f.GetCaughtUp() != nil {
 			return true, tellCaughtUp(ctx, a, f, j, dir, o)
 		}

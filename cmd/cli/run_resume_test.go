@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/report/jobtest"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // resumeCommand runs `fathom run --resume` in a working directory with the job's text
@@ -82,7 +83,7 @@ func TestResumeWhenTheDataMoved(t *testing.T) {
 	if code != 0 || c.options.DataRoot != moved || len(f.submits) != 0 {
 		t.Errorf("code %d, workers read in %q, %d submits, errors:\n%s", code, c.options.DataRoot, len(f.submits), errs)
 	}
-	text, err := os.ReadFile(filepath.Join(dir, train.JobFile))
+	text, err := os.ReadFile(filepath.Join(dir, trained.JobFile))
 	if err != nil || !strings.Contains(string(text), moved) {
 		t.Errorf("the next --resume does not know: %s, %v", text, err)
 	}

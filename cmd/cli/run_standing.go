@@ -20,7 +20,7 @@ const standingPatience = time.Minute
 // keepFollowing prints the events of a local follower, and stores its standing whenever that changes.
 func keepFollowing(ctx context.Context, a *app.App, c control.API, dir string, o app.Output) error {
 	var kept caughtup.Status
-	return cluster.TellEventsUntil(ctx, a, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
+	return cluster.TellEvents(ctx, a, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
 		if f.GetCaughtUp() != nil && (kept.Of != f.GetNewest() || kept.Stuck != f.GetCaughtUp().GetStuckCount()) {
 			kept = keepStanding(ctx, a, f)
 		}

@@ -180,7 +180,7 @@ func runTune(a *app.App, cmd *cobra.Command, args []string, f *tuneFlags) (err e
 	if n := len(t.Trials); n > 0 {
 		tellRun(a, &f.runFlags, "%s: continues after trial %d", t.Name, n)
 	}
-	stopPage, err := servePage(a, &f.runFlags, &live.Page{Board: board, After: "Its result is " + filepath.Join(t.Dir, train.ResultFile) + "."})
+	stopPage, err := servePage(a, &f.runFlags, &live.Page{Board: board, After: "Its result is " + filepath.Join(t.Dir, report.ResultFile) + "."})
 	if err != nil {
 		return err
 	}
@@ -198,7 +198,7 @@ func runTune(a *app.App, cmd *cobra.Command, args []string, f *tuneFlags) (err e
 	if err := cluster.PrintResult(a, f.output, r); err != nil || !r.Gate.Failed() {
 		return err
 	}
-	return heldBackIn(r.Best.Artifact, filepath.Join(t.Dir, train.ArtifactDir), r.Gate.Reasons())
+	return heldBackIn(r.Best.Artifact, filepath.Join(t.Dir, trained.ModelDir), r.Gate.Reasons())
 }
 
 // placeTrials decides whether the trials run on a cluster that exists, and where their checkpoints go.
@@ -264,10 +264,10 @@ func runTrials(ctx context.Context, a *app.App, t *tune.Tuner, f *tuneFlags) (r 
 		return nil, err
 	}
 	r.CPUSeconds = train.WithCommand(cpu)
-	if err := report.WriteFile(filepath.Join(t.Dir, train.ResultFile), r); err != nil {
+	if err := report.WriteFile(filepath.Join(t.Dir, report.ResultFile), r); err != nil {
 		return nil, err
 	}
-	return r, errors.Join(train.RemoveClusterData(t.Dir), os.RemoveAll(filepath.Join(t.Dir, train.CheckpointsDir)))
+	return r, errors.Join(train.RemoveClusterData(t.Dir), os.RemoveAll(filepath.Join(t.Dir, trained.CheckpointsDir)))
 }
 
 // tuneLocally calls run with a cluster in the working directory, and returns the CPU seconds by role.
@@ -284,7 +284,7 @@ func tuneLocally(ctx context.Context, a *app.App, t *tune.Tuner, f *tuneFlags, r
 		return run(ctx, control, c.Identity())
 	})
 	if app.ExitCode(err) == app.ExitFailed {
-		err = explainFailure(a, err, t.Dir)
+		err = explainFailure(err, t.Dir)
 	}
 	return cpu, err
 }

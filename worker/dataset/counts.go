@@ -56,8 +56,6 @@ type censuses struct {
 	files map[string]*fileCensus
 }
 
-func newCensuses() *censuses { return &censuses{files: map[string]*fileCensus{}} }
-
 // add takes in a unit that has so many of the total records of a file.
 func (all *censuses) add(file string, c *encode.Census, records int, total int64) {
 	part := &fileCensus{Seen: int64(records), Total: total, Strict: c.Strict, Sampled: c.Hashes}

@@ -38,7 +38,7 @@ func (s *Set) indexAll(ctx context.Context, sources map[string][]source.Source, 
 	}
 	s.noteRepeated(sources)
 	s.noteLacks(lacksOf(sources["train"]))
-	return source.CheckSeen("train", sources["train"], s.schema)
+	return source.CheckColumns("train", source.Seen(sources["train"], s.schema), sources["train"][0], s.schema)
 }
 
 // index scans and decodes all units of a split, several at a time, and takes

@@ -84,7 +84,7 @@ func (v Inventory) scan(ctx context.Context, src source.Source) (units []*source
 // they are read in any case, as by VisitTest.
 func (v Inventory) Count(ctx context.Context, d job.Data, log *slog.Logger, visit func(*Batch)) (*Set, *Counts, error) {
 	s, err := openScoring(ctx, d, "test", schema.AnyFormat, log, func(s *Set) {
-		s.inventory, s.visit, s.glanced, s.counted = v, visit, true, newCensuses()
+		s.inventory, s.visit, s.glanced, s.counted = v, visit, true, &censuses{files: map[string]*fileCensus{}}
 		s.cache.capacity = countedCacheBytes
 	})
 	if err != nil {

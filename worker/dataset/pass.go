@@ -237,7 +237,7 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 			return nil, err
 		}
 		s, err := choosingIdentity(p.data, func(d job.Data) (*Set, error) {
-			return openConfigured(ctx, d, s.log, func(whole *Set) { whole.counted = newCensuses() })
+			return openConfigured(ctx, d, s.log, func(whole *Set) { whole.counted = &censuses{files: map[string]*fileCensus{}} })
 		})
 		if err == nil {
 			p.keepInventory(ctx, s, x.Habits, s.entries, s.counted.files)

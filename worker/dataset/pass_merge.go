@@ -186,7 +186,7 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result, value
 	if err := s.readVectors(ctx, p.data); err != nil {
 		return Round{}, err
 	}
-	counted := newCensuses()
+	counted := &censuses{files: map[string]*fileCensus{}}
 	x := index{Key: st.Key, By: st.By, Habits: st.habits(), Counted: counted.files}
 	sources := map[string][]source.Source{}
 	for i, f := range p.files {

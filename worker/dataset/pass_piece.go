@@ -87,7 +87,7 @@ func (p *Pass) decodeRuns(ctx context.Context, runs []run, r *result) (tooBad bo
 	for _, run := range runs {
 		p.files[run.File].Follow(run.Habits)
 	}
-	values, counted, surveyed := newSampledVocabulary(p.set), newCensuses(), new(surveys)
+	values, counted, surveyed := newSampledVocabulary(p.set), &censuses{files: map[string]*fileCensus{}}, new(surveys)
 	shares := p.sharesOf(runs, source.Decoders())
 	decode := func(ctx context.Context, _, i int, d *runDecoder) error {
 		*d = runDecoder{pass: p, values: values, counted: counted, surveyed: surveyed}

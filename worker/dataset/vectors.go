@@ -221,9 +221,7 @@ func (v *vectorReader) read(r *cells.Records) error {
 		lo, hi := l.ValueOffsets(0)
 		width = int(hi - lo)
 	}
-	if v.width == 0 {
-		v.width = width
-	}
+	v.width = cmp.Or(v.width, width)
 	if v.width == 0 || v.width > job.VectorWidthMax {
 		return bad(0, "a vector of %d numbers, want 1 to %d", v.width, job.VectorWidthMax)
 	}

@@ -142,9 +142,7 @@ func (m *Model) StoreResult(ctx context.Context, at string) error {
 			m.Result.Warnings = append(m.Result.Warnings, w)
 		}
 	}
-	return trained.WithBucket(ctx, at, func(b checkpoint.Bucket) error {
-		return b.Create(ctx, report.ResultFile, func(w io.Writer) error { return report.Write(w, m.Result) })
-	})
+	return trained.WriteFile(ctx, at, report.ResultFile, func(w io.Writer) error { return report.Write(w, m.Result) })
 }
 
 // sameStore fails unless the store has what the coordinator has written there before: a path may be that of a volume

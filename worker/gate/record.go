@@ -128,7 +128,5 @@ func once[T any](ctx context.Context, model, name string, compute func() (T, err
 	if result, err = compute(); err != nil {
 		return result, err
 	}
-	return result, trained.WithBucket(ctx, model, func(b checkpoint.Bucket) error {
-		return b.Create(ctx, name, func(w io.Writer) error { return json.NewEncoder(w).Encode(result) })
-	})
+	return result, trained.WriteFile(ctx, model, name, func(w io.Writer) error { return json.NewEncoder(w).Encode(result) })
 }

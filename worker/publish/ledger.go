@@ -83,11 +83,9 @@ func (e ledgerEntry) write(ctx context.Context, suffix, line string) error {
 	if e.key == "" {
 		return nil
 	}
-	return trained.WithBucket(ctx, e.models, func(b checkpoint.Bucket) error {
-		return b.Create(ctx, e.file(suffix), func(w io.Writer) error {
-			_, err := io.WriteString(w, line+"\n")
-			return err
-		})
+	return trained.WriteFile(ctx, e.models, e.file(suffix), func(w io.Writer) error {
+		_, err := io.WriteString(w, line+"\n")
+		return err
 	})
 }
 

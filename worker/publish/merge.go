@@ -95,9 +95,7 @@ func (m *merger) open(ctx context.Context) error {
 }
 
 func (m *merger) save(ctx context.Context) error {
-	return trained.WithBucket(ctx, m.Models, func(b checkpoint.Bucket) error {
-		return b.Create(ctx, mergeFile, func(w io.Writer) error { return json.NewEncoder(w).Encode(m.state) })
-	})
+	return trained.WriteFile(ctx, m.Models, mergeFile, func(w io.Writer) error { return json.NewEncoder(w).Encode(m.state) })
 }
 
 // read returns the events of a file without those of removed users, and whether it has dropped any.

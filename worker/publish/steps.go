@@ -111,7 +111,7 @@ func (p *Publisher) Report(ctx context.Context, e *proto.RemoteTask) error {
 		return err
 	}
 	page := report.Page{Title: s.GetJob(), Runs: []*report.Run{&run}}
-	return trained.WithBucket(ctx, at, func(b checkpoint.Bucket) error { return b.Create(ctx, report.PageFile, page.Write) })
+	return trained.WriteFile(ctx, at, report.PageFile, page.Write)
 }
 
 // Findings implements follower.Storage.

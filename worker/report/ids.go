@@ -26,8 +26,6 @@ func idsOf(s *proto.JobStatus) (all []IDCount) {
 // IDLines are the counts of a job that trains, for people; none where no rows come and go.
 func IDLines(s *proto.JobStatus) []string { return show.Columns("lrrr", idRows(idsOf(s))) }
 
-func (r *Result) idRows() [][]string { return idRows(r.IDs) }
-
 // idRows have a head; nil where no rows come and go.
 func idRows(ids []IDCount) [][]string {
 	if len(ids) == 0 {

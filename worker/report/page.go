@@ -139,7 +139,7 @@ type tile struct{ Value, Label string }
 
 func newSection(run *Run) section {
 	r := run.Result
-	s := section{ID: cmp.Or(run.ID, r.Job), Name: r.Job, Phase: cmp.Or(run.Outcome, "done"), Tiles: run.tiles(), State: run.state, Scores: r.measured().scoreRows(), Tables: r.tableRows(), IDs: r.idRows(), Costs: r.costRows(), Curves: curves(run.Scores, run.Moments)}
+	s := section{ID: cmp.Or(run.ID, r.Job), Name: r.Job, Phase: cmp.Or(run.Outcome, "done"), Tiles: run.tiles(), State: run.state, Scores: r.measured().scoreRows(), Tables: r.tableRows(), IDs: idRows(r.IDs), Costs: r.costRows(), Curves: curves(run.Scores, run.Moments)}
 	if s.Tasks, s.Network = r.measured().taskTables(), networkOf(run.Spec); len(s.Tasks) > 0 {
 		s.Scores = nil
 	}

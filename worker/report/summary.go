@@ -37,10 +37,10 @@ func (r *Result) WriteSummary(w io.Writer) {
 	lines = append(lines, r.Importance.lines()...)
 	lines = append(lines, warningLines(r.Warnings, r.Notices)...)
 	lines = append(lines, "")
-	lines = append(lines, r.tableLines()...)
+	lines = append(lines, show.Columns("lrrrr", r.tableRows())...)
 	lines = append(lines, "")
 	if len(r.IDs) > 0 {
-		lines = append(append(lines, show.Columns("lrrr", r.idRows())...), "")
+		lines = append(append(lines, show.Columns("lrrr", idRows(r.IDs))...), "")
 	}
 	lines = append(lines, r.searchLines()...)
 	lines = append(lines, r.effortLines()...)
@@ -102,8 +102,6 @@ func WithoutNotices(o Outcome) Outcome {
 	}
 	return o
 }
-
-func (r *Result) tableLines() []string { return show.Columns("lrrrr", r.tableRows()) }
 
 func (r *Result) effortLines() []string {
 	lines := []string{

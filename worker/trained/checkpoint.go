@@ -156,3 +156,8 @@ func MeasuredCheckpoint(ctx context.Context, location string, m *checkpoint.Mani
 	}
 	return "", fault.Input(fmt.Errorf("the model has trained on its held-out records, and the checkpoint from before that is gone: put %s back into %s, or train again", name, folder))
 }
+
+// WriteFile creates a file in the folder at a location.
+func WriteFile(ctx context.Context, location, name string, write func(io.Writer) error) error {
+	return WithBucket(ctx, location, func(b checkpoint.Bucket) error { return b.Create(ctx, name, write) })
+}

@@ -18,8 +18,8 @@ import (
 // Write is artifact.Write, except that the error for a weight that does not fit its precision names the fields.
 func Write(ctx context.Context, dir string, about artifact.About, src artifact.Source) (*artifact.Manifest, error) {
 	m, err := artifact.Write(ctx, dir, about, src)
-	var overflow *artifact.OverflowError
-	if !errors.As(err, &overflow) {
+	overflow, ok := errors.AsType[*artifact.OverflowError](err)
+	if !ok {
 		return m, err
 	}
 	j, jobErr := job.FromJSON(about.Job)

@@ -59,19 +59,12 @@ func Write(ctx context.Context, dir string, j *job.Job, batches iter.Seq[*datase
 	}
 	sum := sha256.Sum256(about.Job)
 	about.StateHash = hex.EncodeToString(sum[:16])
-	if w.dense, err = tensors(j); err != nil {
-		return nil, err
-	}
-	return artifact.Write(ctx, dir, about, w)
-}
-
-// tensors are those of the model and of its selector.
-func tensors(j *job.Job) ([]model.Param, error) {
 	net, err := j.Network()
 	if err != nil {
 		return nil, err
 	}
-	return append(net.Params(), j.SelectorParams()...), nil
+	w.dense = append(net.Params(), j.SelectorParams()...)
+	return artifact.Write(ctx, dir, about, w)
 }
 
 // weights is a model as the export reads it.

@@ -80,7 +80,7 @@ func (b *builder) weighed(of bag, values onnx.Value, width int) onnx.Value {
 func (b *builder) read(of bag) []onnx.Value {
 	pieces := make([]pieces, len(b.plan.Columns))
 	for c, column := range b.plan.Columns {
-		pieces[c].target = newTarget(len(of.fields) * column.Width)
+		pieces[c].target = target{factor: slices.Repeat([]int{-1}, len(of.fields)*column.Width)}
 	}
 	for _, l := range b.finds {
 		slots := b.slots(l, of.fields)
@@ -143,8 +143,6 @@ type target struct {
 	sums   [][]int
 	factor []int
 }
-
-func newTarget(width int) target { return target{factor: slices.Repeat([]int{-1}, width)} }
 
 // place says where the next values go: those of a slot for a column.
 func (p *pieces) place(s slot, c int, column model.Column) {

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -246,10 +247,7 @@ func (c *column) list() bool {
 
 // values returns the different texts, the most frequent first.
 func (c *column) values() []string {
-	all := make([]string, 0, len(c.counts))
-	for t := range c.counts {
-		all = append(all, t)
-	}
+	all := slices.AppendSeq(make([]string, 0, len(c.counts)), maps.Keys(c.counts))
 	slices.SortFunc(all, func(a, b string) int {
 		return cmp.Or(c.counts[b]-c.counts[a], strings.Compare(a, b))
 	})

@@ -16,16 +16,16 @@ import (
 const (
 	// followedFile is, in the working directory of a run that follows files, their job as the cluster
 	// was started with it.
-	followedFile = trained.FollowedFile
+
 	// ModelsDir is where its models go unless it is told otherwise.
-	ModelsDir = trained.StoreDir
+
 	// listFile is in every follower's model store, and a local cluster holds lockFile while it runs.
 	listFile, lockFile = "files.json", "lock"
 )
 
 // Followed is the job of a working directory in which files are followed; nil: it is none.
 func Followed(dir string) (*job.Job, error) {
-	text, err := os.ReadFile(filepath.Join(dir, followedFile))
+	text, err := os.ReadFile(filepath.Join(dir, trained.FollowedFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -34,7 +34,7 @@ func Followed(dir string) (*job.Job, error) {
 	}
 	j, err := job.FromJSON(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", followedFile, err)
+		return nil, fmt.Errorf("%s: %w", trained.FollowedFile, err)
 	}
 	return j, nil
 }
@@ -50,12 +50,12 @@ func PrepareFollowing(j *job.Job, dir string) error {
 		if c := was.Spec.Cluster; c != j.Like(was).Spec.Cluster {
 			return fault.Input(fmt.Errorf("the cluster in %s keeps the sizes that it began with: %d workers, %d servers, %d replicas, %d shards", dir, c.Workers, c.PS, c.Replicas, c.Shards))
 		}
-	} else if _, err := os.Stat(filepath.Join(dir, ModelsDir, listFile)); err != nil { // else the store is restored from a backup
+	} else if _, err := os.Stat(filepath.Join(dir, trained.StoreDir, listFile)); err != nil { // else the store is restored from a backup
 		if _, err := MakeWorkdir(dir); err != nil {
 			return err
 		}
 	}
-	return storeAs(j, filepath.Join(dir, followedFile))
+	return WriteFile(filepath.Join(dir, trained.FollowedFile), j.JSON())
 }
 
 // ForgetCluster deletes the state of a follower's cluster, so that a new one continues from the model store. That state names

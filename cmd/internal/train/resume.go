@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
+	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
@@ -31,14 +32,14 @@ type Resumed struct {
 // Resume finds out how the run in a working directory goes on: from its servers' logs if they
 // are there and fromCheckpoint does not forbid it, else from its newest checkpoint.
 func Resume(ctx context.Context, dir string, sets []string, fromCheckpoint bool) (*Resumed, error) {
-	text, err := os.ReadFile(filepath.Join(dir, JobFile))
+	text, err := os.ReadFile(filepath.Join(dir, trained.JobFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fault.Input(fmt.Errorf("%s is not the working directory of a run: it has no %s", dir, JobFile))
+		return nil, fault.Input(fmt.Errorf("%s is not the working directory of a run: it has no %s", dir, trained.JobFile))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the job: %w", err)
 	}
-	if _, err := os.Stat(filepath.Join(dir, ResultFile)); err == nil && !fromCheckpoint {
+	if _, err := os.Stat(filepath.Join(dir, report.ResultFile)); err == nil && !fromCheckpoint {
 		return nil, fault.Input(fmt.Errorf("the run in %s is done", dir))
 	}
 	logs, err := processFolders(filepath.Join(dir, DataDir))
@@ -56,7 +57,7 @@ func Resume(ctx context.Context, dir string, sets []string, fromCheckpoint bool)
 func resumeLogs(ctx context.Context, dir string, text []byte, sets []string) (*Resumed, error) {
 	j, err := job.FromJSON(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", JobFile, err)
+		return nil, fmt.Errorf("%s: %w", trained.JobFile, err)
 	}
 	for _, s := range sets {
 		root, moved := strings.CutPrefix(s, "spec.data.root=")
@@ -76,14 +77,14 @@ func resumeLogs(ctx context.Context, dir string, text []byte, sets []string) (*R
 		r.DataRoot = j.Spec.Data.Root
 	}
 	if len(sets) > 0 {
-		err = storeJob(j, dir)
+		err = WriteFile(filepath.Join(dir, trained.JobFile), j.JSON())
 	}
 	return r, err
 }
 
 // resumeCheckpoint goes on from the newest checkpoint, on a new cluster.
 func resumeCheckpoint(ctx context.Context, dir string, text []byte, sets []string) (*Resumed, error) {
-	j, err := job.ParseStored(filepath.Join(dir, JobFile), text, sets)
+	j, err := job.ParseStored(filepath.Join(dir, trained.JobFile), text, sets)
 	if err != nil {
 		return nil, err
 	}

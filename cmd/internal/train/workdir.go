@@ -10,22 +10,21 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/newfile"
-	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // Names in the working directory of a run.
 const (
 	// JobFile is the resolved job, so that the run can be resumed.
-	JobFile = trained.JobFile
+
 	// DataDir is where a local cluster keeps etcd's and the servers' data.
 	DataDir = "data"
 	// ArtifactDir is the trained model.
-	ArtifactDir = trained.ModelDir
+
 	// ResultFile is the result of a run that is done.
-	ResultFile = report.ResultFile
+
 	// CheckpointsDir is where checkpoints go unless the job says otherwise.
-	CheckpointsDir = trained.CheckpointsDir
+
 	// BaselinesDir has the checkpoints of a comparison until it is finished. That it exists tells --resume to do so.
 	BaselinesDir = "baselines"
 	// asideDir is where the data go that a run resumed from a checkpoint leaves.
@@ -62,19 +61,9 @@ func MakeWorkdir(dir string) (string, error) {
 // Prepare lets the run in dir be resumed.
 func Prepare(j *job.Job, dir string) error {
 	if c := &j.Spec.Checkpoint; c.Dir == "" {
-		c.Dir = filepath.Join(dir, CheckpointsDir)
+		c.Dir = filepath.Join(dir, trained.CheckpointsDir)
 	}
-	return storeJob(j, dir)
-}
-
-// storeJob writes the resolved job, in one piece: a run without it cannot be resumed.
-func storeJob(j *job.Job, dir string) error { return storeAs(j, filepath.Join(dir, JobFile)) }
-
-func storeAs(j *job.Job, path string) error {
-	return newfile.Write(path, func(w io.Writer) error {
-		_, err := w.Write(j.JSON())
-		return err
-	})
+	return WriteFile(filepath.Join(dir, trained.JobFile), j.JSON())
 }
 
 // KeepRules has a job that begins with a checkpoint read its data by the rules of the
@@ -110,4 +99,12 @@ func WorkdirBeside(path string) string {
 		return ""
 	}
 	return folder + "-run"
+}
+
+// WriteFile writes a file of a working directory in one piece, because a run with half of it cannot be resumed.
+func WriteFile(path string, content []byte) error {
+	return newfile.Write(path, func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	})
 }

@@ -12,7 +12,6 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/cmd/internal/predict"
-	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/proto/version"
@@ -72,12 +71,12 @@ func (t *Tuner) Finish(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	best := done[0]
-	r := &Result{Job: t.Name, Metric: t.Metric, Trials: t.Trials, ranked: done, BestJob: filepath.Join(t.Dir, BestJobFile), Artifact: filepath.Join(t.Dir, train.ArtifactDir)}
+	r := &Result{Job: t.Name, Metric: t.Metric, Trials: t.Trials, ranked: done, BestJob: filepath.Join(t.Dir, BestJobFile), Artifact: filepath.Join(t.Dir, trained.ModelDir)}
 	r.Best = Model{Trials: []int{best.Number}, Artifact: r.Artifact, ModelHash: best.ModelHash, Metrics: map[string]report.Quality{"valid": *best.Valid}}
 	if err := t.writeJob(r.BestJob, best); err != nil {
 		return nil, err
 	}
-	for _, name := range []string{train.ArtifactDir, trained.CandidateDir, ensembleDir, report.PageFile} {
+	for _, name := range []string{trained.ModelDir, trained.CandidateDir, ensembleDir, report.PageFile} {
 		if err := os.RemoveAll(filepath.Join(t.Dir, name)); err != nil {
 			return nil, err
 		}

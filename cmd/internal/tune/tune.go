@@ -382,7 +382,7 @@ func (t *Tuner) measuredOf(trial *Trial) string {
 }
 
 func (t *Tuner) checkpoints(trial int) string {
-	return filepath.Join(t.Dir, train.CheckpointsDir, strconv.Itoa(trial))
+	return filepath.Join(t.Dir, trained.CheckpointsDir, strconv.Itoa(trial))
 }
 
 // tidy deletes the models that are no longer among the best, and the checkpoints of the trial before the last. The servers

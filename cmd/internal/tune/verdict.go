@@ -3,7 +3,6 @@ package tune
 import (
 	"path/filepath"
 
-	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/finish"
 	"github.com/fathom-train/fathom/worker/report"
@@ -24,7 +23,7 @@ func (t *Tuner) judge(m *Model, trial *Trial) (*report.Verdict, error) {
 // deliver puts the best trial's model where other commands find it, or into trained.CandidateDir if it has failed the gate.
 func (t *Tuner) deliver(r *Result, best *Trial) error {
 	if !r.Gate.Failed() {
-		return artifact.Link(t.artifactOf(best), filepath.Join(t.Dir, train.ArtifactDir))
+		return artifact.Link(t.artifactOf(best), filepath.Join(t.Dir, trained.ModelDir))
 	}
 	r.Artifact, r.Best.Artifact = "", filepath.Join(t.Dir, trained.CandidateDir)
 	return artifact.Link(t.artifactOf(best), r.Best.Artifact)

@@ -2,8 +2,11 @@ package launch
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -88,7 +91,7 @@ func (c *Cluster) remove(ctx context.Context, r schema.GroupVersionResource, nam
 		o.Preconditions = &metav1.Preconditions{UID: &uid}
 	}
 	err := c.at(r).Delete(ctx, name, o)
-	if gone(err) {
+	if apierrors.IsNotFound(err) {
 		return nil
 	}
 	return err
@@ -108,7 +111,7 @@ func (c *Cluster) removeAndWait(ctx context.Context, r schema.GroupVersionResour
 	defer cancel()
 	return every(ctx, c.look, func() (bool, error) {
 		_, err := c.at(r).Get(ctx, name, metav1.GetOptions{})
-		if gone(err) {
+		if apierrors.IsNotFound(err) {
 			return true, nil
 		}
 		if ctx.Err() != nil {
@@ -131,4 +134,13 @@ func every(ctx context.Context, pause time.Duration, f func() (done bool, err er
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// patchMetadata changes one member of an object's metadata.
+func (c *Cluster) patchMetadata(ctx context.Context, r schema.GroupVersionResource, name string, how types.PatchType, member string, value any) error {
+	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{member: value}})
+	if err == nil {
+		_, err = c.at(r).Patch(ctx, name, how, patch, metav1.PatchOptions{})
+	}
+	return err
 }

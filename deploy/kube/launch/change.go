@@ -76,8 +76,7 @@ func (c *Cluster) checkServers(ctx context.Context, j *job.Job, servers, left ma
 	err := c.Reach(ctx, j.Metadata.Name, dial, func(control control.API) error {
 		return mayGo(ctx, control, j.Metadata.Name, left)
 	})
-	var refused *Failure
-	if err != nil && !errors.As(err, &refused) {
+	if err != nil && !errors.As(err, new(*Failure)) {
 		return fmt.Errorf("fewer servers are wanted, and no coordinator could be asked whether the others still hold shards: %w", err)
 	}
 	return err

@@ -241,9 +241,4 @@ func ofJob(job string) string {
 func oursOf(job string) string { return ofJob(job) + "," + ownerLabel + "=" + owner }
 
 // replaced reports whether a deletion failed because the object is gone, or is another one by now.
-func replaced(err error) bool { return gone(err) || apierrors.IsConflict(err) }
-
-// gone reports whether an error says that there is no such object.
-func gone(err error) bool {
-	return apierrors.IsNotFound(err)
-}
+func replaced(err error) bool { return apierrors.IsNotFound(err) || apierrors.IsConflict(err) }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -22,7 +24,7 @@ func (c *Cluster) KeysChanged(ctx context.Context, job, secret string) (bool, er
 		return false, nil
 	}
 	o, err := c.at(secrets).Get(ctx, secret, metav1.GetOptions{})
-	if gone(err) {
+	if apierrors.IsNotFound(err) {
 		return false, nil
 	}
 	if err != nil {

@@ -282,7 +282,7 @@ func (c *Cluster) deletePods(names ...string) string {
 // replacesLostNodes reports whether the coordinators' Role lets them delete volume claims.
 func (c *Cluster) replacesLostNodes(ctx context.Context, name string) (bool, error) {
 	role, err := c.at(roles).Get(ctx, name+"-coordinator", metav1.GetOptions{})
-	if gone(err) || apierrors.IsForbidden(err) {
+	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
 		return false, nil
 	}
 	if err != nil {
@@ -342,7 +342,7 @@ func (c *Cluster) findZones(ctx context.Context, all []pod, zones map[string]str
 			return nil
 		case err == nil:
 			zones[name] = node.GetLabels()[manifest.ZoneLabel]
-		case !gone(err):
+		case !apierrors.IsNotFound(err):
 			return c.explain("look at node "+name, err)
 		}
 	}

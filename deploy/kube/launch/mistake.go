@@ -3,7 +3,6 @@ package launch
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -171,8 +170,7 @@ func (p *pod) broken() bool {
 // poke changes a set, so that its controller looks at it at once.
 func (c *Cluster) poke(ctx context.Context, s set, now time.Time) error {
 	r := map[string]schema.GroupVersionResource{"StatefulSet": statefulSets, "Deployment": deployments}[s.Kind]
-	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{"fathom.dev/retried":%q}}}`, now.UTC().Format(time.RFC3339))
-	_, err := c.at(r).Patch(ctx, s.Metadata.Name, types.MergePatchType, patch, metav1.PatchOptions{})
+	err := c.patchMetadata(ctx, r, s.Metadata.Name, types.MergePatchType, "annotations", map[string]any{"fathom.dev/retried": now.UTC().Format(time.RFC3339)})
 	return c.explain("change "+r.Resource+"/"+s.Metadata.Name, err)
 }
 

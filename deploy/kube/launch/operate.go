@@ -79,13 +79,8 @@ func (c *Cluster) Scale(ctx context.Context, job string, workers int) error {
 	return c.patchWorkers(ctx, job, "scale", scaleManager, map[string]any{"parallelism": workers, "completions": workers})
 }
 
-// Suspend takes the workers away; what was trained stays with the servers.
-func (c *Cluster) Suspend(ctx context.Context, job string) error { return c.suspend(ctx, job, true) }
-
-// Resume brings them back.
-func (c *Cluster) Resume(ctx context.Context, job string) error { return c.suspend(ctx, job, false) }
-
-func (c *Cluster) suspend(ctx context.Context, job string, suspend bool) error {
+// Suspend takes the workers away, or brings them back. What was trained stays with the servers.
+func (c *Cluster) Suspend(ctx context.Context, job string, suspend bool) error {
 	if err := c.Suspendable(ctx, job); err != nil {
 		return err
 	}

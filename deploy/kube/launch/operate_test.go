@@ -35,7 +35,7 @@ func TestScaledWorkersStayScaled(t *testing.T) {
 		t.Errorf("launch made it %v workers", workers())
 	}
 	// Neither the number nor a suspension goes with the Job.
-	if err := c.Suspend(t.Context(), name); err != nil {
+	if err := c.Suspend(t.Context(), name, true); err != nil {
 		t.Fatal(err)
 	}
 	newer := rendered(t, manifest.Options{Image: "registry.example/fathom:v2"})
@@ -66,18 +66,18 @@ func TestSuspendedJobStaysSuspendedThroughALaunch(t *testing.T) {
 	workers := func() int {
 		return len(slices.DeleteFunc(s.Names("pods"), func(p string) bool { return !strings.HasPrefix(p, "quickstart-worker") }))
 	}
-	if err := c.Suspend(t.Context(), name); err != nil || workers() != 0 {
+	if err := c.Suspend(t.Context(), name, true); err != nil || workers() != 0 {
 		t.Fatalf("%v, %d workers", err, workers())
 	}
 	wantActions(t, but(launched(t, c, objects, false), Unchanged), map[string]Action{})
 	if st, err := c.State(t.Context(), name); err != nil || !st.Suspended || !st.Ready {
 		t.Errorf("%+v, %v", st, err)
 	}
-	if err := c.Resume(t.Context(), name); err != nil || workers() != 2 {
+	if err := c.Suspend(t.Context(), name, false); err != nil || workers() != 2 {
 		t.Errorf("%v, %d workers", err, workers())
 	}
 	s.FinishJob("quickstart-worker", "")
-	if err := c.Suspend(t.Context(), name); !errors.Is(err, ErrRefused) {
+	if err := c.Suspend(t.Context(), name, true); !errors.Is(err, ErrRefused) {
 		t.Errorf("suspend what is over: %v", err)
 	}
 }

@@ -2,10 +2,11 @@ package launch
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -56,11 +57,7 @@ func (c *Cluster) Adopt(ctx context.Context, job string) error {
 			if c.owns(&o) && metav1.GetControllerOf(&o) != nil || o.GetDeletionTimestamp() != nil {
 				continue
 			}
-			patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"ownerReferences": c.owners}})
-			if err != nil {
-				return err
-			}
-			if _, err := c.at(r).Patch(ctx, o.GetName(), types.StrategicMergePatchType, patch, metav1.PatchOptions{}); err != nil && !gone(err) {
+			if err := c.patchMetadata(ctx, r, o.GetName(), types.StrategicMergePatchType, "ownerReferences", c.owners); err != nil && !apierrors.IsNotFound(err) {
 				return c.explain("adopt "+o.GetName(), err)
 			}
 		}

@@ -140,7 +140,7 @@ func (c *Cluster) planOne(ctx context.Context, job string, o manifest.Object, fo
 	}
 	ch.resource = r
 	live, err := c.at(r).Get(ctx, wanted.GetName(), metav1.GetOptions{})
-	if err != nil && !gone(err) {
+	if err != nil && !apierrors.IsNotFound(err) {
 		return ch, c.explain("look at "+ch.Object, err)
 	}
 	if exists := err == nil; exists {
@@ -169,7 +169,7 @@ func (c *Cluster) planOne(ctx context.Context, job string, o manifest.Object, fo
 		ch.After = settled(after)
 	case ch.before != nil && r == jobs && immutable(err):
 		return ch.replaced("its pods cannot be changed in place"), nil
-	case ch.before == nil && wanted.GetKind() == "RoleBinding" && gone(err):
+	case ch.before == nil && wanted.GetKind() == "RoleBinding" && apierrors.IsNotFound(err):
 		// The Role it names is made before it, but not in a dry run.
 		ch.After = wanted.Object
 	default:

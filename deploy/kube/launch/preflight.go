@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fathom-train/fathom/compute/parallel"
+
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/fathom-train/fathom/deploy/kube/manifest"
 )
@@ -113,21 +113,12 @@ func (c *Cluster) checkNames(objects []manifest.Object) error {
 
 // lacks returns those of the permissions that the user does not have.
 func (c *Cluster) lacks(ctx context.Context, needed []permission) (missing []permission, err error) {
-	denied := make([]bool, len(needed))
-	ask, ctx := errgroup.WithContext(ctx)
-	ask.SetLimit(reviewsAtOnce)
-	for i, p := range needed {
-		ask.Go(func() error {
-			yes, err := c.may(ctx, p)
-			denied[i] = !yes
-			return err
-		})
-	}
-	if err := ask.Wait(); err != nil {
+	allowed, err := parallel.Map(len(needed), reviewsAtOnce, func(i int) (bool, error) { return c.may(ctx, needed[i]) })
+	if err != nil {
 		return nil, err
 	}
 	for i, p := range needed {
-		if denied[i] {
+		if !allowed[i] {
 			missing = append(missing, p)
 		}
 	}
@@ -200,7 +191,7 @@ func rulesOf(role manifest.Object) (all []permission, err error) {
 func (c *Cluster) checkNamespace(ctx context.Context) error {
 	o, err := c.objects.Resource(namespaces).Get(ctx, c.namespace, metav1.GetOptions{})
 	switch {
-	case gone(err):
+	case apierrors.IsNotFound(err):
 		return fmt.Errorf("%w: there is no namespace %s; kubectl create namespace %s makes it", ErrRefused, c.namespace, c.namespace)
 	case apierrors.IsForbidden(err):
 		return nil // who may not look at namespaces may still work in one

@@ -2,11 +2,12 @@ package launch
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -107,11 +108,8 @@ func (c *Cluster) wake(ctx context.Context, job string, old []claim, timeout tim
 
 // hold adds the finalizer to a claim or removes it, by the key of a strategic merge patch.
 func (c *Cluster) hold(ctx context.Context, v claim, key string) error {
-	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{key: []string{holdFinalizer}}})
-	if err != nil {
-		return err
-	}
-	if _, err = c.at(claims).Patch(ctx, v.Metadata.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}); gone(err) {
+	err := c.patchMetadata(ctx, claims, v.Metadata.Name, types.StrategicMergePatchType, key, []string{holdFinalizer})
+	if apierrors.IsNotFound(err) {
 		return nil
 	}
 	return c.explain("change persistentvolumeclaim/"+v.Metadata.Name, err)

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -152,7 +154,7 @@ func (c *Cluster) putSecret(ctx context.Context, p *SecretsPlan, name, kind, dir
 // made here.
 func (c *Cluster) secret(ctx context.Context, name string) (data map[string][]byte, ours bool, err error) {
 	o, err := c.at(secrets).Get(ctx, name, metav1.GetOptions{})
-	if gone(err) {
+	if apierrors.IsNotFound(err) {
 		return nil, false, nil
 	}
 	if err != nil {

@@ -68,7 +68,7 @@ func (c *Cluster) HasVolumes(ctx context.Context, job string) (bool, error) {
 // inOnePod reports whether a job is launched with manifest.Options.OnePod.
 func (c *Cluster) inOnePod(ctx context.Context, job string) (bool, error) {
 	o, err := c.at(configMaps).Get(ctx, manifest.JobConfig(job), metav1.GetOptions{})
-	if gone(err) || apierrors.IsForbidden(err) {
+	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
 		return false, nil
 	}
 	return err == nil && o.GetLabels()[manifest.OnePodLabel] != "", c.explain("look at the launched job", err)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -255,7 +257,7 @@ func (c *Cluster) Launched(ctx context.Context, job string) (spec []byte, server
 // jobConfig is what the ConfigMap of a launched job has; nil: there is none.
 func (c *Cluster) jobConfig(ctx context.Context, job string) (map[string]string, error) {
 	o, err := c.at(configMaps).Get(ctx, manifest.JobConfig(job), metav1.GetOptions{})
-	if gone(err) {
+	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}
 	if err != nil {

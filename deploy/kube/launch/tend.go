@@ -2,7 +2,6 @@ package launch
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -112,10 +111,7 @@ func (c *Cluster) noteLosses(ctx context.Context, job string, all []pod) error {
 		if _, marked := v.Metadata.Annotations[lostAnnotation]; marked == all[i].silent() {
 			continue
 		}
-		patch, failed := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]any{lostAnnotation: node}}})
-		if failed == nil {
-			_, failed = c.at(claims).Patch(ctx, v.Metadata.Name, types.MergePatchType, patch, metav1.PatchOptions{})
-		}
+		failed := c.patchMetadata(ctx, claims, v.Metadata.Name, types.MergePatchType, "annotations", map[string]any{lostAnnotation: node})
 		err = errors.Join(err, c.explain("change persistentvolumeclaim/"+v.Metadata.Name, failed))
 	}
 	return err

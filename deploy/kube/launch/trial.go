@@ -26,13 +26,18 @@ const mountMax = 10 * time.Second
 
 // Try starts one pod like the new workers, in which the new image reads the job. It finds a wrong image, a missing
 // secret or a forbidden setting before a rollout stops pods that work.
-func (c *Cluster) Try(ctx context.Context, r *Rollout) (err error) {
+func (c *Cluster) Try(ctx context.Context, r *Rollout) error {
 	if !slices.ContainsFunc(r.Plan.Changes, func(ch Change) bool { return ch.live && ch.Action != Unchanged }) {
 		return nil
 	}
 	config, trial := manifest.TrialObjects(r.Objects)
-	err = c.withTemporary(ctx, []temporary{{config, configMaps}, {trial, pods}}, func(name string) error {
-		return c.awaitPod(ctx, name, "a pod with the new settings", r.Tell)
+	return c.try(ctx, nil, config, trial, r.Tell)
+}
+
+// try runs the pod of a trial to its end.
+func (c *Cluster) try(ctx context.Context, account, config, pod manifest.Object, tell func(string)) error {
+	err := c.withLonePod(ctx, account, config, pod, func(name string) error {
+		return c.awaitPod(ctx, name, "a pod with the new settings", tell)
 	})
 	if errors.Is(err, errQuota) { // the job's own pods may have used it up, and the edit may be what corrects that
 		return nil
@@ -131,13 +136,7 @@ func (c *Cluster) TryAnew(ctx context.Context, r Request) error {
 		return err
 	}
 	account, config, pod := manifest.LoneTrialObjects(r.Objects)
-	err := c.withLonePod(ctx, account, config, pod, func(name string) error {
-		return c.awaitPod(ctx, name, "a pod with the new settings", r.Tell)
-	})
-	if errors.Is(err, errQuota) {
-		return nil
-	}
-	return err
+	return c.try(ctx, account, config, pod, r.Tell)
 }
 
 // withLonePod is withTemporary for the objects of manifest.LoneTrialObjects.

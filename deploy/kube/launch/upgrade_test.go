@@ -110,7 +110,7 @@ func TestFailedUpgradeStopsAtItsSetAndCanBeTakenBack(t *testing.T) {
 
 func TestUpgradeLeavesSuspendedWorkersSuspended(t *testing.T) {
 	_, c, upgrade := follower(t, proto.Phase_PHASE_TRAINING)
-	if err := c.Suspend(t.Context(), name); err != nil {
+	if err := c.Suspend(t.Context(), name, true); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := upgrade(v2, time.Minute); err != nil {

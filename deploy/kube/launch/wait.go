@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -69,7 +71,7 @@ func (c *Cluster) WaitDone(ctx context.Context, job string, show func(State)) er
 func (c *Cluster) WaitDeleted(ctx context.Context, job string) error {
 	return every(ctx, c.look, func() (bool, error) {
 		o, err := c.at(statefulSets).Get(ctx, job+"-coordinator", metav1.GetOptions{})
-		if !gone(err) && (err != nil || o.GetDeletionTimestamp() == nil) {
+		if !apierrors.IsNotFound(err) && (err != nil || o.GetDeletionTimestamp() == nil) {
 			return false, nil
 		}
 		if onePod, err := c.inOnePod(ctx, job); onePod || err != nil {
@@ -212,7 +214,7 @@ func (c *Cluster) eventsText(ctx context.Context, selector string, wanted func(E
 // if that has died and the next has not begun.
 func (c *Cluster) lastLines(ctx context.Context, p pod) (lines []string, from string, err error) {
 	var o LogOptions
-	started := p.Status.Phase == "Failed" || p.Status.Phase == "Succeeded"
+	started := p.ended()
 	for _, s := range p.Status.Containers {
 		started = started || s.State.Waiting == nil || s.RestartCount > 0
 		o.Previous = s.RestartCount > 0 && s.State.Waiting != nil

@@ -237,10 +237,10 @@ func (p *pass) setWorkers(ctx context.Context) error {
 	case queued(p.job.Launch) || p.job.Launch.Suspend == s.Suspended:
 		return nil
 	case s.Suspended:
-		return p.cluster.Resume(ctx, p.name)
+		return p.cluster.Suspend(ctx, p.name, false)
 	}
 	p.checkpoint(ctx)
-	return p.cluster.Suspend(ctx, p.name)
+	return p.cluster.Suspend(ctx, p.name, true)
 }
 
 // checkpoint tries to make one before the workers stop. Without it, the servers' volumes or an earlier checkpoint serve.

@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/network"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // Model is a trained model with the rows that have been read of it.
@@ -35,11 +36,7 @@ func Open(a *artifact.Artifact, j *job.Job) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Model{Artifact: a, Job: j, Plan: plan, Rows: NewRows(a, len(a.Manifest.Tables))}
-	for i := range a.Manifest.Tensors {
-		m.Dense = append(m.Dense, a.Dense(i))
-	}
-	return m, nil
+	return &Model{Artifact: a, Job: j, Plan: plan, Rows: NewRows(a, len(a.Manifest.Tables)), Dense: trained.Member{Artifact: a}.AllDense()}, nil
 }
 
 // Importances measures permutation importance: for each of n features it scores the records in which that one is shuffled, and

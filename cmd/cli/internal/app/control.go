@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
+	"github.com/fathom-train/fathom/cmd/internal/process"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -73,17 +74,8 @@ func (a *App) ControlCommand(cmd *cobra.Command, do func(ctx context.Context, c 
 }
 
 // WithControl dials the coordinators, calls f, and hangs up.
-func (a *App) WithControl(f *ControlFlags, do func(control.API) error) (err error) {
-	if on, err := a.InCluster(&f.Cluster); err != nil {
-		return err
-	} else if !on {
-		return a.WithIdentity(f, func(c control.API, _ *identity.Source) error { return do(c) })
-	}
-	c, job, err := f.Cluster.Find(a.Interrupts.Ctx)
-	if err != nil {
-		return err
-	}
-	return KubeError(c.Reach(a.Interrupts.Ctx, job, a.Dial, do))
+func (a *App) WithControl(f *ControlFlags, do func(control.API) error) error {
+	return a.WithServers(f, f.Cluster.hint, func(c control.API, _ *identity.Source) error { return do(c) })
 }
 
 // WithIdentity is WithControl for commands that dial nodes, too.
@@ -100,7 +92,7 @@ func (a *App) WithIdentity(f *ControlFlags, do func(control.API, *identity.Sourc
 		return err
 	}
 	if self != nil {
-		if warning := CertificateWarning(self.Certificate(), a.Now()); warning != "" {
+		if warning := process.CertificateEnds(self.Certificate().NotAfter, a.Now()); warning != "" {
 			a.Warnf("%s: %s", self.Dir(), warning)
 		}
 	}

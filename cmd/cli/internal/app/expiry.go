@@ -1,17 +1,11 @@
 package app
 
 import (
-	"crypto/x509"
 	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/process"
 	"github.com/fathom-train/fathom/proto"
 )
-
-// CertificateWarning warns of a certificate that ends soon or has ended; "" when there is time.
-func CertificateWarning(c *x509.Certificate, now time.Time) string {
-	return process.CertificateEnds(c.NotAfter, now)
-}
 
 // CertificateWarnings warns of the certificates of a cluster's servers and workers: one without
 // a valid one can no longer be reached, and nobody is told by it.

@@ -24,8 +24,8 @@ func (a *App) SourceFor(path string, sets []string, f *JobFlags) (w shortjob.Who
 	var text []byte
 	if shortjob.NamesData(path) {
 		text, err = shortjob.ForData(path)
-	} else {
-		text, err = a.jobText(path)
+	} else if text, err = a.readJob(path); err != nil {
+		err = fault.Input(fmt.Errorf("read job: %w", err))
 	}
 	if err != nil {
 		return w, err
@@ -78,15 +78,6 @@ func (a *App) LoadSubmitted(path string, sets []string) (*job.Job, error) {
 	}
 	j, _, err := jobfile.Resolve(path, text, sets)
 	return j, err
-}
-
-// jobText reads a job file without resolving it.
-func (a *App) jobText(path string) ([]byte, error) {
-	text, err := a.readJob(path)
-	if err != nil {
-		return nil, fault.Input(fmt.Errorf("read job: %w", err))
-	}
-	return text, nil
 }
 
 // TellOf warns of a job's settings.

@@ -90,13 +90,8 @@ func (f *JobFlags) AddForce(cmd *cobra.Command) {
 // PublishesFollowed is how the other commands describe it.
 const PublishesFollowed = "with --follow: directory or URL of the model store to publish to"
 
-// Check refuses flags that mean nothing without --follow, or that no coordinator takes.
-func (f *JobFlags) Check(cmd *cobra.Command) error {
-	return f.CheckOnly(cmd, "publish", "keep-models", "new-only")
-}
-
-// CheckOnly is Check for a command in which only the named flags need --follow.
-func (f *JobFlags) CheckOnly(cmd *cobra.Command, names ...string) error {
+// Check refuses the named flags without --follow, and values that no coordinator takes.
+func (f *JobFlags) Check(cmd *cobra.Command, names ...string) error {
 	for _, name := range names {
 		if !f.Follow && cmd.Flags().Changed(name) {
 			return fault.Input(fmt.Errorf("--%s is for --follow", name))

@@ -16,13 +16,8 @@ import (
 // FollowPause is the interval at which a follower's state is polled.
 const FollowPause = time.Second
 
-// TellEvents prints the follower's events that have not been printed yet, and then each new one.
-func TellEvents(ctx context.Context, a *app.App, c control.API, events *follow.Events, o app.Output) error {
-	return TellEventsUntil(ctx, a, c, events, o, func(*proto.Follower) (bool, error) { return false, nil })
-}
-
-// TellEventsUntil is TellEvents, and ends when a function of the follower's state says so or fails.
-func TellEventsUntil(ctx context.Context, a *app.App, c control.API, events *follow.Events, o app.Output, ends func(*proto.Follower) (bool, error)) error {
+// TellEvents is TellEvents, and ends when a function of the follower's state says so or fails.
+func TellEvents(ctx context.Context, a *app.App, c control.API, events *follow.Events, o app.Output, ends func(*proto.Follower) (bool, error)) error {
 	for {
 		f, err := c.Following(ctx)
 		if app.IsNotFound(err) {

@@ -9,13 +9,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
-	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/cmd/internal/train/shortjob"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/publish"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // correctionCommand is followCommand for a request that can also wait in the model store.
@@ -78,8 +78,8 @@ func storesAt(location string) (stores []string, err error) {
 		return nil, err
 	}
 	// The store of a copy is its own, and not the original's.
-	if started.Publish != "" && !(started.Moved() && started.Publish == filepath.Join(started.Dir, train.ModelsDir)) {
+	if started.Publish != "" && !(started.Moved() && started.Publish == filepath.Join(started.Dir, trained.StoreDir)) {
 		stores = append(stores, started.Publish)
 	}
-	return append(stores, filepath.Join(dir, train.ModelsDir), dir), nil
+	return append(stores, filepath.Join(dir, trained.StoreDir), dir), nil
 }

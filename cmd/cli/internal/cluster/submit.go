@@ -28,7 +28,7 @@ func NewSubmit(a *app.App) *cobra.Command {
 		Short: "Submit a job to a running cluster and print its name",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := flags.CheckOnly(cmd, "keep-models", "new-only"); err != nil {
+			if err := flags.Check(cmd, "keep-models", "new-only"); err != nil {
 				return err
 			}
 			if err := flags.FindModel(cmd.Context(), a.Warnf); err != nil {

@@ -81,7 +81,7 @@ and 2 after an error.`,
 			if err := readWithFlags(a, cmd, args[0], &f.manifestFlags); err != nil {
 				return err
 			}
-			j, err := jobToLaunch(a, &f)
+			j, err := jobToLaunch(&f)
 			if err != nil {
 				return err
 			}
@@ -120,7 +120,7 @@ func (f *launchFlags) add(cmd *cobra.Command) {
 }
 
 // jobToLaunch checks the flags, and resolves the job.
-func jobToLaunch(a *app.App, f *launchFlags) (*request.Job, error) {
+func jobToLaunch(f *launchFlags) (*request.Job, error) {
 	if err := f.check(); err != nil {
 		return nil, err
 	}

@@ -32,6 +32,6 @@ func attendFollower(ctx context.Context, a *app.App, c *launch.Cluster, name str
 		if f.wait != waitDone {
 			return nil
 		}
-		return cluster.TellEvents(ctx, a, control, &events, app.OutputText)
+		return cluster.TellEvents(ctx, a, control, &events, app.OutputText, func(*proto.Follower) (bool, error) { return false, nil })
 	})
 }

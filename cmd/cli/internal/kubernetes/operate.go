@@ -22,7 +22,7 @@ import (
 )
 
 // operation is a command about a launched job.
-func operation(a *app.App, use, short, long string, args cobra.PositionalArgs, do func(ctx context.Context, c *launch.Cluster, job string, args []string) error) *cobra.Command {
+func operation(use, short, long string, args cobra.PositionalArgs, do func(ctx context.Context, c *launch.Cluster, job string, args []string) error) *cobra.Command {
 	var f app.ClusterFlags
 	cmd := &cobra.Command{Use: use, Short: short, Long: long, Args: args,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -38,7 +38,7 @@ func operation(a *app.App, use, short, long string, args cobra.PositionalArgs, d
 }
 
 func NewScale(a *app.App) *cobra.Command {
-	return operation(a, "scale workers=N", "Set the number of workers of a launched job",
+	return operation("scale workers=N", "Set the number of workers of a launched job",
 		`Set the number of workers of a launched job. This does not change the trained model. A
 later launch keeps the number, unless you give it --force-conflicts.
 
@@ -60,7 +60,7 @@ with fathom node drain.`, cobra.ExactArgs(1),
 
 func NewSuspend(a *app.App) *cobra.Command {
 	var without bool
-	cmd := operation(a, "suspend", "Stop the workers of a launched job; the servers keep what was trained",
+	cmd := operation("suspend", "Stop the workers of a launched job; the servers keep what was trained",
 		`Stop the workers of a launched job. The servers stay, and keep what was
 trained on their volumes; fathom resume continues from there, to the same model.
 
@@ -76,7 +76,7 @@ that the job can continue elsewhere, too. --no-checkpoint leaves it out.`, cobra
 					return fmt.Errorf("a checkpoint before the workers go (--no-checkpoint does without): %w", err)
 				}
 			}
-			if err := c.Suspend(ctx, job); err != nil {
+			if err := c.Suspend(ctx, job, true); err != nil {
 				return err
 			}
 			_, err := fmt.Fprintf(a.Out, "job %s is suspended; fathom resume continues\n", job)
@@ -102,9 +102,9 @@ func checkpointBefore(ctx context.Context, a *app.App, c control.API) error {
 }
 
 func NewResume(a *app.App) *cobra.Command {
-	return operation(a, "resume", "Start the workers of a suspended job again", "", cobra.NoArgs,
+	return operation("resume", "Start the workers of a suspended job again", "", cobra.NoArgs,
 		func(ctx context.Context, c *launch.Cluster, job string, _ []string) error {
-			if err := c.Resume(ctx, job); err != nil {
+			if err := c.Suspend(ctx, job, false); err != nil {
 				return err
 			}
 			_, err := fmt.Fprintf(a.Out, "job %s continues\n", job)
@@ -114,7 +114,7 @@ func NewResume(a *app.App) *cobra.Command {
 
 func NewRestart(a *app.App) *cobra.Command {
 	var timeout time.Duration
-	cmd := operation(a, "restart ps|coordinator|etcd", "Restart the pods of a launched job one by one, while it trains",
+	cmd := operation("restart ps|coordinator|etcd", "Restart the pods of a launched job one by one, while it trains",
 		`Restart the pods of a launched job one by one, while it trains.
 
 Before and after each restart, all pods must be ready. For parameter servers, every
@@ -143,7 +143,7 @@ disruption budgets are respected.`, cobra.ExactArgs(1),
 
 func NewEvents(a *app.App) *cobra.Command {
 	o := app.OutputText
-	cmd := operation(a, "events", "List the Kubernetes events of a launched job", "", cobra.NoArgs,
+	cmd := operation("events", "List the Kubernetes events of a launched job", "", cobra.NoArgs,
 		func(ctx context.Context, c *launch.Cluster, job string, _ []string) error {
 			all, err := c.Events(ctx, job)
 			if err != nil {
@@ -236,7 +236,7 @@ func NewPortForward(a *app.App) *cobra.Command {
 		listen, credentials string
 		port                int
 	)
-	cmd := operation(a, "port-forward [POD]", "Forward a port of this machine to a pod of a launched job",
+	cmd := operation("port-forward [POD]", "Forward a port of this machine to a pod of a launched job",
 		`Forward a local port to a pod of a launched job, and print the address of the training
 page. The default pod is the leading coordinator; name another as in ps/0.
 

@@ -19,7 +19,7 @@ func NewRecover(a *app.App) *cobra.Command {
 		yes, force bool
 		timeout    time.Duration
 	)
-	cmd := operation(a, "recover", "Continue a launched job from its checkpoints after most of etcd or of a shard was lost",
+	cmd := operation("recover", "Continue a launched job from its checkpoints after most of etcd or of a shard was lost",
 		`Continue a launched job from its checkpoints after most members of etcd, or most
 replicas of a shard, were lost for good.
 

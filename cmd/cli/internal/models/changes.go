@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
-	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
@@ -131,7 +130,7 @@ func withModels(ctx context.Context, model, dir string, whole func(dir string) (
 			return err
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(temporary)) }()
-		model = filepath.Join(temporary, train.ArtifactDir)
+		model = filepath.Join(temporary, trained.ModelDir)
 		if _, err := whole(model); err != nil {
 			return err
 		}

@@ -170,8 +170,7 @@ func writePartSteps(w io.Writer, j *job.Job, parts []dataset.Part) {
 // loadToInspect is LoadJob for a job that may list no fields yet.
 func loadToInspect(a *app.App, path string, sets []string) (*job.Job, error) {
 	j, err := a.LoadJob(path, sets)
-	var faults *job.Faults
-	if !errors.As(err, &faults) || len(faults.List) != 1 || faults.List[0].Path != "spec.data.fields" || path == "-" {
+	if faults, ok := errors.AsType[*job.Faults](err); !ok || len(faults.List) != 1 || faults.List[0].Path != "spec.data.fields" || path == "-" {
 		return j, err
 	}
 	full, again := a.LoadJob(path, append(slices.Clone(sets), `spec.data.fields=[{name: "0"}]`))

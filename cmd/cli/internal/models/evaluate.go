@@ -114,7 +114,7 @@ func runEvaluate(ctx context.Context, a *app.App, f *evaluateFlags) (err error) 
 		return err
 	}
 	if f.Name != "" {
-		if err := agreeOnTerms(ctx, a, f); err != nil {
+		if err := agreeOnTerms(ctx, f); err != nil {
 			return err
 		}
 	}
@@ -146,7 +146,7 @@ func runEvaluate(ctx context.Context, a *app.App, f *evaluateFlags) (err error) 
 }
 
 // agreeOnTerms chooses the weights and the groups of a comparison, so that it does not matter which model is named first.
-func agreeOnTerms(ctx context.Context, a *app.App, f *evaluateFlags) error {
+func agreeOnTerms(ctx context.Context, f *evaluateFlags) error {
 	var weights, groups []string
 	for _, location := range []string{f.model, f.Name} {
 		models, release, err := openKept(ctx, trained.OpenLazily, location)

@@ -120,11 +120,13 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 			}
 			return trained.To(cmd.Context(), out, func(to trained.Destination) error {
 				switch none := from+shrunk == "" && len(args) == 0; {
+				case (onnx || rounds) && c.model != "" && !none:
+					return fault.Input(errors.New("give one of a job, --checkpoint and --model"))
 				case onnx:
 					o.encoding = r.records.reading.Encoding
-					return exportONNX(cmd.Context(), a, &o, f.Output, c.model, to, none, whole)
+					return exportONNX(cmd.Context(), a, &o, f.Output, c.model, to, whole)
 				case rounds:
-					return exportRounded(cmd.Context(), a, &r, f.Output, c.model, to, none, whole)
+					return exportRounded(cmd.Context(), a, &r, f.Output, c.model, to, whole)
 				case c != (changesFlags{}):
 					return exportChanges(cmd.Context(), a, c, f.Output, to, none, whole)
 				}
@@ -209,8 +211,6 @@ func tellArtifact(a *app.App, output app.Output, dir string, m *artifact.Manifes
 		}{report.ArtifactOf(dir, m), b, found})
 	}
 	fmt.Fprintf(a.Out, "%s, step %d: %s in %s\n", m.Name, m.Step, report.ArtifactOf(dir, m).Sizes(), dir)
-	for _, line := range report.SmallLines(b, found, report.FieldsInSummary) {
-		fmt.Fprintln(a.Out, line)
-	}
+	a.PrintLines(report.SmallLines(b, found, report.FieldsInSummary))
 	return nil
 }

@@ -70,10 +70,7 @@ type onnxInput struct {
 }
 
 // exportONNX converts the artifact at model to ONNX. If model is empty, it first calls whole to export one.
-func exportONNX(ctx context.Context, a *app.App, f *onnxFlags, output app.Output, model string, to trained.Destination, none bool, whole func(dir string) (*artifact.Manifest, error)) error {
-	if model != "" && !none {
-		return fault.Input(errors.New("give one of a job, --checkpoint and --model"))
-	}
+func exportONNX(ctx context.Context, a *app.App, f *onnxFlags, output app.Output, model string, to trained.Destination, whole func(dir string) (*artifact.Manifest, error)) error {
 	return withModels(ctx, model, to.Dir, whole, trained.Open, func(from *trained.Models) error {
 		o := onnx.Options{Lists: f.lists}
 		if len(f.values) > 0 {

@@ -58,10 +58,7 @@ func (f *roundFlags) chosen(c changesFlags, onnx bool) (bool, error) {
 }
 
 // exportRounded writes the model of an artifact, or the one that whole writes, in other precisions.
-func exportRounded(ctx context.Context, a *app.App, f *roundFlags, output app.Output, model string, to trained.Destination, none bool, whole func(dir string) (*artifact.Manifest, error)) error {
-	if model != "" && !none {
-		return fault.Input(errors.New("give one of a job, --checkpoint and --model"))
-	}
+func exportRounded(ctx context.Context, a *app.App, f *roundFlags, output app.Output, model string, to trained.Destination, whole func(dir string) (*artifact.Manifest, error)) error {
 	return withModel(ctx, a, model, to.Dir, whole, func(from *artifact.Artifact, j *job.Job) error {
 		forms, bits, err := forms(ctx, a, f, from, j)
 		if err != nil {
@@ -71,12 +68,7 @@ func exportRounded(ctx context.Context, a *app.App, f *roundFlags, output app.Ou
 		if err == nil && bits != nil {
 			err = bits.Check(ctx, to.Dir)
 		}
-		if err == nil {
-			err = to.Deliver(ctx, artifact.ManifestName)
-		}
-		switch {
-		case errors.Is(err, artifact.ErrExists):
-			return fault.Input(err)
+		switch err := deliver(ctx, to, artifact.ManifestName, err); {
 		case err != nil:
 			return err
 		case output == app.OutputJSON:

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/cmd/internal/process"
 	"github.com/fathom-train/fathom/deploy/certs"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -123,7 +124,7 @@ func showCertificate(a *app.App, dir string) error {
 	}
 	fmt.Fprintf(a.Out, "%s of cluster %s, in %s, valid until %s, for %v\n",
 		who, who.Cluster, filepath.Join(dir, identity.CertFile), cert.NotAfter.Format(time.RFC3339), hosts)
-	if left := app.CertificateWarning(cert, a.Now()); left != "" {
+	if left := process.CertificateEnds(cert.NotAfter, a.Now()); left != "" {
 		fmt.Fprintln(a.Out, left)
 	}
 	if _, err := identity.Load(dir, nil); err != nil && a.Now().Before(cert.NotAfter) {

@@ -99,7 +99,7 @@ func New(ctx context.Context, c Config, name string, models Models, to prometheu
 		}
 		in.data, in.ids = all[0].Data, dataset.IDsOf(all[0].Data)
 		_, in.clock = all[0].LogEnd()
-		in.memory = newMemory(s)
+		in.memory = &memory{setting: s, byUser: map[uint64][]engine.Event{}}
 		in.reader = &reader{setting: s, memory: in.memory}
 		if s.format, err = eventlog.NewEventWriter(s.data); err != nil {
 			return err

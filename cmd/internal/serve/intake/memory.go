@@ -26,8 +26,6 @@ type memory struct {
 	counting sync.RWMutex
 }
 
-func newMemory(in *setting) *memory { return &memory{setting: in, byUser: map[uint64][]engine.Event{}} }
-
 func (m *memory) compare(a, b engine.Event) int {
 	if a.Time != b.Time {
 		return cmp.Compare(a.Time, b.Time)

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
@@ -51,11 +51,9 @@ type Endpoints struct {
 func (e Endpoints) Scrape(ctx context.Context) (all []Process, missing []string) {
 	names := slices.Sorted(maps.Keys(e.Addresses))
 	found := make([]exposition, len(names)) // nil: none
-	var g sync.WaitGroup
-	for i, name := range names {
-		g.Go(func() { found[i], _ = scrape(ctx, e.Identity, e.Addresses[name]) }) // missing says who failed
-	}
-	g.Wait()
+	parallel.For(len(names), len(names), func(_, i int) {
+		found[i], _ = scrape(ctx, e.Identity, e.Addresses[names[i]]) // missing says who failed
+	})
 	for i, series := range found {
 		if series == nil {
 			missing = append(missing, names[i])

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/fathom-train/fathom/cmd/internal/train"
+
 	"github.com/fathom-train/fathom/cmd/internal/tune"
 	"github.com/fathom-train/fathom/deploy/jobfile"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -34,7 +36,7 @@ func (w Whole) Store(path, dir string) error {
 	if err != nil {
 		return err
 	}
-	return writeFile(filepath.Join(dir, wholeJobFile), whole)
+	return train.WriteFile(filepath.Join(dir, wholeJobFile), whole)
 }
 
 // standalone returns the text that Store writes.
@@ -168,10 +170,8 @@ func (w Whole) KeepGuesses(ctx context.Context, store string) error {
 	if w.unstored == nil {
 		return nil
 	}
-	return trained.WithBucket(ctx, store, func(b checkpoint.Bucket) error {
-		return b.Create(ctx, guessesFile, func(to io.Writer) error {
-			_, err := to.Write(w.unstored)
-			return err
-		})
+	return trained.WriteFile(ctx, store, guessesFile, func(to io.Writer) error {
+		_, err := to.Write(w.unstored)
+		return err
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,7 +15,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/deploy/jobfile"
-	"github.com/fathom-train/fathom/ps/newfile"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // A follower writes its job into its working directory at every start. Once the user has edited that file, it is the job, and
@@ -79,8 +78,8 @@ func (f *Followed) Moved() bool {
 		return f.Dir != filepath.Dir(f.Path) && !sameFile(f.Dir, filepath.Dir(f.Path))
 	}
 	_, gone := os.Stat(f.Publish)
-	_, here := os.Stat(f.beside(train.ModelsDir))
-	return filepath.IsAbs(f.Publish) && filepath.Base(f.Publish) == train.ModelsDir && errors.Is(gone, fs.ErrNotExist) && here == nil
+	_, here := os.Stat(f.beside(trained.StoreDir))
+	return filepath.IsAbs(f.Publish) && filepath.Base(f.Publish) == trained.StoreDir && errors.Is(gone, fs.ErrNotExist) && here == nil
 }
 
 // rootOf returns the root of a job's data.
@@ -157,11 +156,11 @@ func (f *Followed) Store(path string, w Whole) (moved string, err error) {
 		}
 		if f.Digest == "" && f.text != nil && !bytes.Equal(whole, f.text) {
 			moved = f.beside(replacedFile)
-			if err := writeFile(moved, f.text); err != nil {
+			if err := train.WriteFile(moved, f.text); err != nil {
 				return "", err
 			}
 		}
-		if err := writeFile(f.Path, whole); err != nil {
+		if err := train.WriteFile(f.Path, whole); err != nil {
 			return "", err
 		}
 		f.Digest = digestOf(whole)
@@ -175,7 +174,7 @@ func (f *Followed) Store(path string, w Whole) (moved string, err error) {
 	if err != nil {
 		return "", err
 	}
-	return moved, writeFile(f.beside(startFile), start)
+	return moved, train.WriteFile(f.beside(startFile), start)
 }
 
 // sameFile is false if either file is missing.
@@ -183,11 +182,4 @@ func sameFile(a, b string) bool {
 	infoA, _ := os.Stat(a)
 	infoB, _ := os.Stat(b)
 	return os.SameFile(infoA, infoB)
-}
-
-func writeFile(path string, content []byte) error {
-	return newfile.Write(path, func(to io.Writer) error {
-		_, err := to.Write(content)
-		return err
-	})
 }

@@ -321,9 +321,7 @@ func newField(j job.Field) (Field, error) {
 	if j.Name == "" {
 		return fail("it has no name")
 	}
-	if f.Column == "" {
-		f.Column = j.Name
-	}
+	f.Column = cmp.Or(f.Column, j.Name)
 	if f.ValuesMax <= 0 {
 		f.ValuesMax = maxValuesDefault
 	}

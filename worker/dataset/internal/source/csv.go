@@ -32,9 +32,11 @@ type csvDialect struct {
 	commas []bool
 }
 
-func (c *csvDialect) syntax() *syntax      { return &c.syn }
-func (c *csvDialect) decoder() lineDecoder { return newCSVDecoder(c) }
-func (c *csvDialect) columns() []string    { return c.names }
+func (c *csvDialect) syntax() *syntax { return &c.syn }
+func (c *csvDialect) decoder() lineDecoder {
+	return &csvDecoder{d: c, columns: make([]texts, c.schema.NumFields())}
+}
+func (c *csvDialect) columns() []string { return c.names }
 
 // openCSV reads the header of a file and maps its columns to the schema.
 func openCSV(f File, d job.Data, s *schema.Schema) (Source, error) {
@@ -105,10 +107,6 @@ type csvDecoder struct {
 	scratch []byte // an unquoted field
 	number  []byte // one with a decimal point
 	plain   plainRecords
-}
-
-func newCSVDecoder(d *csvDialect) *csvDecoder {
-	return &csvDecoder{d: d, columns: make([]texts, d.schema.NumFields())}
 }
 
 // reset implements lineDecoder.

@@ -44,10 +44,6 @@ type jsonColumn struct {
 	lists, weighted bool
 }
 
-func newJSONDecoder(d *jsonDialect) *jsonDecoder {
-	return &jsonDecoder{d: d, found: make([]found, len(d.read)), columns: make([]jsonColumn, len(d.read))}
-}
-
 // reset implements lineDecoder.
 func (j *jsonDecoder) reset() {
 	j.rows = 0

@@ -51,9 +51,11 @@ type jsonRead struct {
 	needed bool
 }
 
-func (j *jsonDialect) syntax() *syntax      { return &j.syn }
-func (j *jsonDialect) decoder() lineDecoder { return newJSONDecoder(j) }
-func (j *jsonDialect) columns() []string    { return j.names }
+func (j *jsonDialect) syntax() *syntax { return &j.syn }
+func (j *jsonDialect) decoder() lineDecoder {
+	return &jsonDecoder{d: j, found: make([]found, len(j.read)), columns: make([]jsonColumn, len(j.read))}
+}
+func (j *jsonDialect) columns() []string { return j.names }
 
 // JSON Lines have no header. Their columns are the members of the first linesListed lines. To read known columns, fewer
 // lines are enough: they only tell the letter case of the names.

@@ -236,8 +236,8 @@ func prepare(ctx context.Context, in *storage.Files, d job.Data, all []storage.F
 
 // FaultOf makes what whoever named the data can mend an InputError.
 func FaultOf(err error, about string) error {
-	var f *storage.Fault
-	if !errors.As(err, &f) {
+	f, ok := errors.AsType[*storage.Fault](err)
+	if !ok {
 		return err
 	}
 	input := &fault.InputError{File: f.File, Msg: f.Msg}

@@ -53,9 +53,11 @@ var (
 // fieldNumberMax bounds the field numbers of libffm files that a job may name.
 const fieldNumberMax = 1 << 20
 
-func (s *sparseDialect) syntax() *syntax      { return &s.syn }
-func (s *sparseDialect) decoder() lineDecoder { return newSparseDecoder(s) }
-func (s *sparseDialect) columns() []string    { return nil }
+func (s *sparseDialect) syntax() *syntax { return &s.syn }
+func (s *sparseDialect) decoder() lineDecoder {
+	return &sparseDecoder{d: s, columns: make([]pairs, s.schema.NumFields()-1)}
+}
+func (s *sparseDialect) columns() []string { return nil }
 
 var pairList = arrow.ListOf(arrow.StructOf(
 	arrow.Field{Name: "feature", Type: arrow.BinaryTypes.Binary},
@@ -147,10 +149,6 @@ type sparseDecoder struct {
 	queries texts
 	columns []pairs
 	rows    int
-}
-
-func newSparseDecoder(d *sparseDialect) *sparseDecoder {
-	return &sparseDecoder{d: d, columns: make([]pairs, d.schema.NumFields()-1)}
 }
 
 // reset implements lineDecoder.
@@ -384,12 +382,6 @@ func StartsWithLabel(f File) (bool, error) {
 	}
 	words := bytes.Fields(head[:n])
 	return len(words) == 0 || !bytes.ContainsRune(words[0], ':'), nil
-}
-
-// CheckSeen refuses columns that no line of the sources has: sparse files have
-// no header that a wrong number could be held against.
-func CheckSeen(split string, sources []Source, s *schema.Schema) error {
-	return CheckColumns(split, Seen(sources, s), sources[0], s)
 }
 
 // Seen reports for the label and every column whether a decoded line of the sources has it, or a header.
