@@ -30,9 +30,7 @@ func (s *assignment) persist(ctx context.Context) error {
 	}
 	a, begun := s.agent, s.order.GetDataDigest() != ""
 	ctx = bucket.Confine(a.snapshot.Pin(ctx), s.order.GetFence())
-	if files := s.order.GetFiles(); len(files) > 0 {
-		ctx, _ = discovery.WithListing(ctx, files)
-	}
+	ctx = discovery.WithListing(ctx, s.order.GetFiles())
 	folders := foldersOf(a.dataOf(spec).Root, spec.Spec.Data.Train)
 	for {
 		if s.data == nil && s.order.GetTakeSnapshot() {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,7 +41,7 @@ type Cluster struct {
 
 	launching sync.Mutex // one start at a time
 	mu        sync.Mutex // guards all below
-	usage     map[plan.Role]Usage
+	cpu       map[string]float64
 	stops     int
 	ended     bool
 	stopErr   error
@@ -55,19 +56,18 @@ func Start(ctx context.Context, p plan.Plan, o Options) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{
-		plan: p, options: o, usage: map[plan.Role]Usage{},
+		plan: p, options: o, cpu: map[string]float64{},
 		events: make(chan Event, eventsMax), failed: make(chan error, 1),
 		stopping: make(chan struct{}), hurry: make(chan struct{}), done: make(chan struct{}),
 	}
 	if err := c.prepare(); err != nil {
 		return nil, errors.Join(err, c.cleanUp())
 	}
-	if err := c.awaitRoom(ctx); err != nil {
-		c.stopNow()
-		return nil, err
+	if err = c.awaitRoom(ctx); err == nil {
+		err = c.startMembers(ctx)
 	}
-	if err := c.startMembers(ctx); err != nil {
-		c.stopNow()
+	if err != nil {
+		c.StopNow()
 		return nil, err
 	}
 	go c.renew()
@@ -188,9 +188,15 @@ func (c *Cluster) fail(err error) {
 func (c *Cluster) account(role plan.Role, cmd *exec.Cmd) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	u := c.usage[role]
-	u.add(cmd.ProcessState)
-	c.usage[role] = u
+	c.cpu[string(role)] += (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+}
+
+// CPUSeconds returns what ended processes have used, by role. A process that still
+// runs is not counted, so the sums are complete after Stop.
+func (c *Cluster) CPUSeconds() map[string]float64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.cpu)
 }
 
 // Err delivers the reason when a process cannot be kept running. The others run

@@ -120,8 +120,7 @@ func TestClusterServesRestartsAndStopsInOrder(t *testing.T) {
 	if strings.Count(log, "ps-0 listens, env extra") != 2 || !strings.Contains(log, "ready address=") {
 		t.Errorf("log of ps-0: %s", log)
 	}
-	u := c.Usage()
-	if u[plan.PS].Processes != 2 || u[plan.Worker].Processes != 1 || u[plan.Etcd].User+u[plan.Etcd].System <= 0 || u[plan.PS].MemoryPeak < 1<<20 {
+	if u := c.CPUSeconds(); u[string(plan.Etcd)] <= 0 || u[string(plan.PS)] <= 0 {
 		t.Errorf("usage %+v", u)
 	}
 	if _, running := c.pidOf("ps-0"); running {

@@ -27,14 +27,12 @@ func lockDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock working directory: %w", err)
 	}
-	if err := errors.Join(f.Truncate(0), writePID(f)); err != nil {
+	if err = f.Truncate(0); err == nil {
+		_, err = fmt.Fprintln(f, os.Getpid())
+	}
+	if err != nil {
 		f.Close() // gives the lock back
 		return nil, fmt.Errorf("write %s: %w", path, err)
 	}
 	return f, nil
-}
-
-func writePID(f *os.File) error {
-	_, err := f.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
-	return err
 }

@@ -2,6 +2,7 @@ package local
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -66,15 +67,9 @@ func (l *logFile) Write(b []byte) (int, error) {
 	}
 	if l.file != nil {
 		_, err := l.file.Write(b)
-		l.note(err)
+		l.err = cmp.Or(l.err, err)
 	}
 	return len(b), nil
-}
-
-func (l *logFile) note(err error) {
-	if l.err == nil {
-		l.err = err
-	}
 }
 
 // end returns the last lines, indented. The very last is the cause of a failure.
@@ -97,7 +92,7 @@ func (l *logFile) close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.file != nil {
-		l.note(l.file.Close())
+		l.err = cmp.Or(l.err, l.file.Close())
 		l.file = nil
 	}
 	if l.err != nil {

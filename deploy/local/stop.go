@@ -52,11 +52,11 @@ func (c *Cluster) Stop(ctx context.Context) error {
 	return c.stopErr
 }
 
-// stopNow kills everything; Start uses it when the cluster did not come up.
-func (c *Cluster) stopNow() {
+// StopNow kills everything, as after a failed start or a second interrupt.
+func (c *Cluster) StopNow() {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = c.Stop(ctx) // the reason why it did not come up matters more
+	_ = c.Stop(ctx) // it reports what had to be killed, which is all
 }
 
 // stopRole ends the processes of a role and returns those it had to kill.

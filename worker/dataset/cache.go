@@ -41,10 +41,6 @@ type entry struct {
 	loading chan struct{}
 }
 
-func newCache(capacity int64, decode func(context.Context, *unit) (*block.Block, error)) *cache {
-	return &cache{capacity: capacity, decode: decode}
-}
-
 // peek returns the unit's block if it is cached.
 func (c *cache) peek(u *unit) *block.Block {
 	c.mu.Lock()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
+	"github.com/fathom-train/fathom/worker/internal/numbering"
 )
 
 // getAll returns the blocks of the units, and decodes on all cores. Of several errors, it reports the first in the files.
@@ -27,10 +28,7 @@ func (c *cache) getAll(ctx context.Context, units []*unit) ([]*block.Block, erro
 // cutIntoRuns divides the indexes of the units into at most so many runs. Each is in the order of the files, so that a
 // reader goes on where it is. Siblings stay in one run, because two threads would both decode their records.
 func cutIntoRuns(units []*unit, most int) (runs [][]int) {
-	rest := make([]int, len(units))
-	for i := range rest {
-		rest[i] = i
-	}
+	rest := numbering.UpTo(len(units))
 	slices.SortStableFunc(rest, func(a, b int) int { return units[a].number - units[b].number })
 	for len(rest) > 0 {
 		end := (len(rest)-1)/(most-len(runs)) + 1

@@ -198,7 +198,7 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	s.chooses = d.ChoosesIdentity() && !scoring
 	s.recognizes = len(d.Learned) > 0
 	s.entries = map[string][]unitEntry{}
-	s.cache = newCache(d.CacheBytes, s.read)
+	s.cache = &cache{capacity: d.CacheBytes, decode: s.read}
 	s.spill = &spill{files: s.files, log: log}
 	s.encoders.New = func() any { return encode.New(sc) }
 	s.alsoEncoders.New = s.encoders.New

@@ -97,7 +97,7 @@ func (o *Order) ReadEpoch(ctx context.Context, dst *Batch, seed, epoch uint64, l
 	block.Reset(dst, int(hi-lo), len(p.set.schema.Fields))
 	g := p.gathers.Get().(*gather)
 	defer func() {
-		g.release()
+		clear(g.blocks) // the pool must not keep them in memory
 		p.gathers.Put(g)
 	}()
 	g.blocks, g.rows = g.blocks[:0], g.rows[:0]

@@ -18,6 +18,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 	"github.com/fathom-train/fathom/worker/internal/huge"
+	"github.com/fathom-train/fathom/worker/internal/numbering"
 )
 
 const (
@@ -198,11 +199,7 @@ func (s *Sample) All() *Batch {
 		}
 		return &all
 	}
-	rows := make([]int, s.raw.N)
-	for r := range rows {
-		rows[r] = r
-	}
-	return s.Batch(rows)
+	return s.Batch(numbering.UpTo(s.raw.N))
 }
 
 // Subset returns a sample of some of the records. They lie close together in it, so it is quicker to read many times.

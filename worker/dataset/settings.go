@@ -25,16 +25,12 @@ type hints struct {
 	Notices []Notice
 }
 
-func newHints() hints {
-	return hints{Digits: map[string][]string{}}
-}
-
 // hintRows is how many records of a batch are searched for lists and digits of dates.
 const hintRows = 32
 
 // take looks at a record batch.
 func (h *hints) take(e *encode.Encoder, r *cells.Records) {
-	s, found := e.Schema, newHints()
+	s, found := e.Schema, hints{Digits: map[string][]string{}}
 	found.Notices = append(paddingNotices(s, r), totalsNotices(e, r)...)
 	for i := range s.Fields {
 		f := &s.Fields[i]
@@ -102,7 +98,7 @@ func (h *hints) noteDigits(s *schema.Schema, field string, a arrow.Array) {
 // add takes in the hints of later records.
 func (h *hints) add(later hints) {
 	if h.Digits == nil {
-		*h = newHints()
+		h.Digits = map[string][]string{}
 	}
 	for field, formats := range later.Digits {
 		if before, ok := h.Digits[field]; ok {

@@ -131,7 +131,7 @@ func (p *Split) ReadEpoch(ctx context.Context, dst *Batch, seed, epoch uint64, l
 	order := p.shuffle(seed, epoch)
 	g := p.gathers.Get().(*gather)
 	defer func() {
-		g.release()
+		clear(g.blocks) // the pool must not keep them in memory
 		p.gathers.Put(g)
 	}()
 	g.locate(order, lo, hi)
@@ -219,11 +219,6 @@ func (g *gather) fetch(ctx context.Context, p *Split, order *order.Shuffle) erro
 	if len(g.absent) == 0 {
 		return nil
 	}
-	return g.decode(ctx, p, order)
-}
-
-// decode is the part of fetch that is needed when blocks are absent.
-func (g *gather) decode(ctx context.Context, p *Split, order *order.Shuffle) error {
 	units := make([]*unit, len(g.absent))
 	for i, at := range g.absent {
 		units[i] = p.units[order.Units[g.first+int(at)]]
@@ -285,6 +280,3 @@ func (g *gather) sort() {
 		g.starts[at.place]++
 	}
 }
-
-// release lets the blocks go.
-func (g *gather) release() { clear(g.blocks) }

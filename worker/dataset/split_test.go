@@ -124,14 +124,14 @@ func TestOneBlockIsDecodedByOneReader(t *testing.T) {
 	t.Parallel()
 	started, release := make(chan struct{}), make(chan error)
 	var calls int
-	c := newCache(1<<20, func(context.Context, *unit) (*block.Block, error) {
+	c := &cache{capacity: 1 << 20, decode: func(context.Context, *unit) (*block.Block, error) {
 		calls++
 		started <- struct{}{}
 		if err := <-release; err != nil {
 			return nil, err
 		}
 		return &block.Block{Rows: 1}, nil
-	})
+	}}
 	u := new(unit)
 	results := make(chan error, 3)
 	get := func() { _, err := c.get(t.Context(), u); results <- err }
@@ -164,9 +164,9 @@ func TestOneBlockIsDecodedByOneReader(t *testing.T) {
 func TestCacheDropsWhatWasNotUsedForLongest(t *testing.T) {
 	t.Parallel()
 	size := (&block.Block{Keys: make([]shard.Key, 100)}).Bytes()
-	c := newCache(3*size, func(context.Context, *unit) (*block.Block, error) {
+	c := &cache{capacity: 3 * size, decode: func(context.Context, *unit) (*block.Block, error) {
 		return &block.Block{Keys: make([]shard.Key, 100)}, nil
-	})
+	}}
 	units := make([]unit, 5)
 	for _, i := range []int{0, 1, 2, 0, 3} {
 		if _, err := c.get(t.Context(), &units[i]); err != nil {

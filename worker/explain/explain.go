@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/numbering"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
@@ -186,7 +187,7 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, l *baselin
 		q, n := r.Measured()[split], len(s.Labels())
 		c := report.Comparison{Samples: uint64(n), Model: report.Scores{AUC: float64(q.AUC), LogLoss: q.LogLoss}}
 		if !s.Whole {
-			score, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, mixed(s, first(n), first(n), ""))
+			score, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, mixed(s, numbering.UpTo(n), numbering.UpTo(n), ""))
 			if err != nil {
 				return err
 			}
@@ -213,7 +214,7 @@ const chanceErrors = 3
 
 // chance returns the differences between the scores of the baseline and of a model that the choice of a sample's records can cause.
 func (l *baseline) chance(ctx context.Context, m *probe.Model, s *dataset.Sample) (report.Scores, error) {
-	all := first(len(s.Labels()))
+	all := numbering.UpTo(len(s.Labels()))
 	batches := mixed(s, all, all, "")
 	ofModel, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, batches)
 	if err != nil {
@@ -242,7 +243,7 @@ func mixed(s *dataset.Sample, rows, donors []int, column string) []*dataset.Batc
 func drawRows(s *dataset.Sample, most int) []int {
 	drawn := make([]uint64, min(len(s.Labels()), most))
 	if len(drawn) == len(s.Labels()) {
-		return first(len(drawn))
+		return numbering.UpTo(len(drawn))
 	}
 	random.PermuteRange(drawn, 0, uint64(len(s.Labels())), 0)
 	rows := make([]int, len(drawn))
@@ -255,13 +256,4 @@ func drawRows(s *dataset.Sample, most int) []int {
 
 func bothLabels(labels []float32) bool {
 	return slices.Contains(labels, 0) && slices.Contains(labels, 1)
-}
-
-// first returns the numbers from 0 to n-1.
-func first(n int) []int {
-	all := make([]int, n)
-	for i := range all {
-		all[i] = i
-	}
-	return all
 }

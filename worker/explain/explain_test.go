@@ -12,6 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/numbering"
 )
 
 // sampler has 20,000 records whose logit is a sum, a tenth of which validate.
@@ -54,9 +55,9 @@ func TestTheLinearBaselineReachesTheMinimum(t *testing.T) {
 	for _, bias := range []float64{0, -5} {
 		s := sampler(t, bias, job.Field{Name: "user"}, job.Field{Name: "shop"}, job.Field{Name: "price", Type: "numeric"})
 		train, valid := sample(t, s, "train", 18_000, 20_000), sample(t, s, "valid", 2000, 20_000)
-		b := train.Batch(first(len(train.Labels())))
+		b := train.Batch(numbering.UpTo(len(train.Labels())))
 		l := newBaseline(b)
-		held := l.scorer(t.Context(), valid, first(len(valid.Labels())))
+		held := l.scorer(t.Context(), valid, numbering.UpTo(len(valid.Labels())))
 		constant, err := held()
 		if err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/numbering"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
@@ -36,7 +37,7 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 		rows = append(rows, int(random.Permute(1, uint64(len(labels)), uint64(i))))
 	}
 	s = s.Subset(rows)
-	rows, donors := first(n), first(2 * n)[n:]
+	rows, donors := numbering.UpTo(n), numbering.UpTo(2 * n)[n:]
 	before, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, mixed(s, rows, rows, ""))
 	if err != nil {
 		return nil, err

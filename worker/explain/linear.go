@@ -124,7 +124,7 @@ func (l *baseline) scorer(ctx context.Context, s *dataset.Sample, rows []int) fu
 
 // scoreAll scores a sample once.
 func (l *baseline) scoreAll(ctx context.Context, s *dataset.Sample) (eval.Result, error) {
-	pieces := slices.Collect(slices.Chunk(first(len(s.Labels())), codedRows))
+	pieces := slices.Collect(slices.Chunk(numbering.UpTo(len(s.Labels())), codedRows))
 	return l.measure(ctx, len(pieces), func(i int) coded { return l.code(s.Batch(pieces[i])) })
 }
 

@@ -149,7 +149,7 @@ func (g *Segments) Worst(ctx context.Context, labelled uint64) (worst []report.S
 		if large(&s.unknown) {
 			list = append(list, found{Field: name, Value: "(unknown values)", Group: report.GroupOf(&s.unknown)})
 		}
-		numbers := first(len(s.values))
+		numbers := numbering.UpTo(len(s.values))
 		slices.SortFunc(numbers, func(a, b int) int {
 			return cmp.Or(cmp.Compare(s.values[b].Samples, s.values[a].Samples), cmp.Compare(s.keys.All[a], s.keys.All[b]))
 		})

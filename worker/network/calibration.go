@@ -42,7 +42,7 @@ func (net *Network) loss(logits, labels, weights []float32, scale float32) float
 	}
 	// The calibration took out what heavier positives add to the odds, and the loss expects it.
 	c.Offset += float32(kernel.Ln(float64(net.cfg.Job.Spec.Train.PositiveWeight)))
-	net.mapped = grow(net.mapped, len(logits))
+	net.mapped = Grow(net.mapped, len(logits))
 	for i, z := range logits {
 		net.mapped[i] = float32(c.Slope*z) + c.Offset
 	}

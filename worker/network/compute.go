@@ -81,9 +81,9 @@ func (net *Network) dropStream(s *Slot) uint64 {
 
 // growGradients makes room for the gradients of the logits of n samples and of the model's input.
 func (net *Network) growGradients(n int) {
-	net.dLogits = grow(net.dLogits, n*net.Head.Logits)
+	net.dLogits = Grow(net.dLogits, n*net.Head.Logits)
 	for c := range net.dInput {
-		net.dInput[c] = grow(net.dInput[c], len(net.input[c]))
+		net.dInput[c] = Grow(net.dInput[c], len(net.input[c]))
 	}
 }
 
@@ -96,7 +96,7 @@ func (net *Network) sampleWeights(b *dataset.Batch) []float32 {
 	if factor == 1 {
 		return b.Samples
 	}
-	net.weights = grow(net.weights, b.N)
+	net.weights = Grow(net.weights, b.N)
 	for i, y := range b.Labels {
 		net.weights[i] = b.Weight(i)
 		if y == label {

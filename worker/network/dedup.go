@@ -33,11 +33,11 @@ type entry struct {
 func (d *dedup) Build(keys []shard.Key) {
 	d.collect(keys)
 	n := len(d.first) - 1
-	d.entries = grow(d.entries, n)
+	d.entries = Grow(d.entries, n)
 	for i, k := range d.first[1:] {
 		d.entries[i] = entry{key: k, at: int32(i + 1)}
 	}
-	d.Keys, d.Counts, d.place = grow(d.Keys, n), grow(d.Counts, n), grow(d.place, 1+n)
+	d.Keys, d.Counts, d.place = Grow(d.Keys, n), Grow(d.Counts, n), Grow(d.place, 1+n)
 	for at, e := range d.sorter.sort(d.entries) {
 		d.Keys[at] = e.key
 		d.place[e.at] = int32(at)
@@ -65,7 +65,7 @@ func (d *dedup) collect(keys []shard.Key) {
 	}
 	clear(d.slots)
 	d.first = append(d.first[:0], 0)
-	d.Index = grow(d.Index, len(keys))
+	d.Index = Grow(d.Index, len(keys))
 	for index := d.Index; len(keys) > 0; {
 		if 4*len(d.first) > len(d.slots) {
 			d.enlarge()
@@ -128,7 +128,7 @@ type keySorter struct {
 // sort returns the entries in ascending order, valid until the next call. A distribution by the leading bits leaves
 // few keys out of order if they are hashes, and an insertion sort moves these.
 func (d *keySorter) sort(entries []entry) []entry {
-	d.sorted = grow(d.sorted, len(entries))
+	d.sorted = Grow(d.sorted, len(entries))
 	low := ^shard.Key(0)
 	high := shard.Key(0)
 	for _, e := range entries {
@@ -137,7 +137,7 @@ func (d *keySorter) sort(entries []entry) []entry {
 	}
 	width := bits.Len(uint(len(entries) * 3 / 2))
 	shift := max(0, bits.Len64(uint64(high-low))-width) & 63
-	d.starts = grow(d.starts, 1<<width)
+	d.starts = Grow(d.starts, 1<<width)
 	starts, s := d.starts, d.sorted
 	clear(starts)
 	for _, e := range entries {
@@ -166,8 +166,8 @@ func (d *keySorter) sort(entries []entry) []entry {
 	return s
 }
 
-// grow returns s with length n, reallocated only when its capacity is too small.
-func grow[T any](s []T, n int) []T {
+// Grow returns s with length n, reallocated only when its capacity is too small.
+func Grow[T any](s []T, n int) []T {
 	if cap(s) < n {
 		return make([]T, n, n+n/4)
 	}

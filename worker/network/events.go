@@ -59,7 +59,7 @@ func (x *index) events() []uint32 { return x.words[x.starts[len(x.starts)-1]:] }
 // gatherEvents sets the model's input of each history.
 func (l *lines) gatherEvents(input [][]float32) {
 	x := &l.slot.index
-	l.ofEvents = grow(l.ofEvents, len(x.events()))
+	l.ofEvents = Grow(l.ofEvents, len(x.events()))
 	for o, w := range x.events() {
 		l.ofEvents[o] = int32(x.lines[w>>1])
 	}

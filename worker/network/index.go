@@ -61,7 +61,7 @@ func (x *index) build(s embedding.Samples, f *fieldTables, known *Admitted) {
 	fields := len(f.plan.Fields)
 	n.values = n.values[:0]
 	n.numbers = n.numbers[:0]
-	x.words = grow(x.words, int(s.Offsets[s.N*fields]))
+	x.words = Grow(x.words, int(s.Offsets[s.N*fields]))
 	n.byField(x.words, &s, fields)
 	for field, end := range n.ends {
 		n.number(n.keys[len(n.numbers):end], field)
@@ -80,9 +80,9 @@ func (x *index) build(s embedding.Samples, f *fieldTables, known *Admitted) {
 		}
 	}
 	sorted := n.sorted(f, known)
-	x.values = grow(x.values, len(sorted))
+	x.values = Grow(x.values, len(sorted))
 	copy(x.values, sorted)
-	x.counts = grow(x.counts, len(x.values))
+	x.counts = Grow(x.counts, len(x.values))
 	clear(x.counts)
 	counts, ranks, numbers := x.counts, n.ranks, n.numbers
 	for i, number := range numbers {
@@ -100,7 +100,7 @@ func (n *indexer) sorted(f *fieldTables, known *Admitted) []value {
 		n.ranks = n.sort(n.ranks, n.values, f)
 		return n.values
 	}
-	n.ranks = grow(n.ranks, len(n.values))
+	n.ranks = Grow(n.ranks, len(n.values))
 	kept := append(n.kept[:0], f.common...)
 	for i, v := range n.values {
 		n.ranks[i] = f.commonAt[v.field]
@@ -123,8 +123,8 @@ func (n *indexer) sorted(f *fieldTables, known *Admitted) []value {
 // byField sets keys and ends, and gives each word the place of its key. It reads the samples in their order, and has no
 // branch on the number of a field's values.
 func (n *indexer) byField(words []uint32, s *embedding.Samples, fields int) {
-	n.keys = grow(n.keys, len(words))
-	n.ends = grow(n.ends, fields)
+	n.keys = Grow(n.keys, len(words))
+	n.ends = Grow(n.ends, fields)
 	keys, next := n.keys, n.ends
 	clear(next)
 	clear(words)
@@ -167,7 +167,7 @@ func (n *indexer) number(keys []shard.Key, field int) {
 
 // findRows sets the keys and the occurrences of each table's rows, and the line of each value.
 func (x *index) findRows(tables []tableRows, f *fieldTables) {
-	x.lines = grow(x.lines, len(x.values))
+	x.lines = Grow(x.lines, len(x.values))
 	x.ends = x.ends[:0]
 	x.shared = f.sharesCommon
 	lo, line := 0, 0
@@ -188,7 +188,7 @@ func (x *index) findRows(tables []tableRows, f *fieldTables) {
 // findInTable is findRows for the values [lo, hi), whose rows begin at a line.
 func (x *index) findInTable(rows *dedup, lo, hi, line int) {
 	values, occurrences, lines := x.values[lo:hi], x.counts[lo:hi], x.lines[lo:hi]
-	keys, counts := grow(rows.Keys, len(values)), grow(rows.Counts, len(values))
+	keys, counts := Grow(rows.Keys, len(values)), Grow(rows.Counts, len(values))
 	last := -1
 	for i, v := range values {
 		if last >= 0 && keys[last] == v.key {
@@ -207,7 +207,7 @@ func (x *index) findInTable(rows *dedup, lo, hi, line int) {
 // readCommon lets each value without a row read the common one of its field, and count for both.
 func (x *index) readCommon(tables []tableRows, f *fieldTables) {
 	x.rowless = x.rowless[:0]
-	x.commonRows = grow(x.commonRows, len(f.of))
+	x.commonRows = Grow(x.commonRows, len(f.of))
 	clear(x.commonRows)
 	lo, first := 0, 0
 	for table, hi := range x.ends {
@@ -248,7 +248,7 @@ func (x *index) findRowless(r *tableRows, lo, hi, line int) {
 // offsets returns those of the slot's data. The cache of records does not keep them, because they are seldom needed.
 func (s *Slot) offsets() []int32 {
 	if len(s.Data.Offsets) == 0 {
-		s.Data.Offsets = grow(s.Data.Offsets, s.Data.N*s.Data.Fields+1)
+		s.Data.Offsets = Grow(s.Data.Offsets, s.Data.N*s.Data.Fields+1)
 		s.Data.Offsets[0] = 0
 		parallel.Divide(parallel.Parts(len(s.index.words)), s.Data.N, s, (*Slot).restoreOffsets)
 	}

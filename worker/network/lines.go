@@ -72,10 +72,10 @@ func (l *lines) load(s *Slot) {
 	l.slot = s
 	l.words = s.index.words
 	if !s.index.direct {
-		l.renumbered = grow(l.renumbered, len(l.words))
+		l.renumbered = Grow(l.renumbered, len(l.words))
 		l.words = l.renumbered
 	}
-	l.unused = grow(l.unused, s.Data.N*s.Data.Fields)
+	l.unused = Grow(l.unused, s.Data.N*s.Data.Fields)
 	l.rows = 0
 	for i := range s.tables {
 		l.rows += len(s.tables[i].unique.Keys)
@@ -127,7 +127,7 @@ func (l *lines) clearGradients() {
 func (l *lines) store() {
 	for i := range l.slot.tables {
 		r := &l.slot.tables[i]
-		r.grads = grow(r.grads, len(r.values))
+		r.grads = Grow(r.grads, len(r.values))
 	}
 	parallel.Divide(l.parts(l.rows), l.rows, l, (*lines).storeRows)
 }
@@ -143,8 +143,8 @@ func (l *lines) storeRows(lo, hi int) {
 
 // zeroLines makes room for n lines, and clears those from the first on.
 func zeroLines(l *kernel.Lines, first, n int) {
-	l.Vectors = grow(l.Vectors, n*kernel.Line)
-	l.Scalars = grow(l.Scalars, n)
+	l.Vectors = Grow(l.Vectors, n*kernel.Line)
+	l.Scalars = Grow(l.Scalars, n)
 	clear(l.Vectors[first*kernel.Line:])
 	clear(l.Scalars[first:])
 }

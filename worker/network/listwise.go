@@ -12,7 +12,7 @@ func (net *Network) batchLoss(logits []float32, b *dataset.Batch, scale float32)
 	scale /= 1 + weight // a mean of the two, so that a record counts as much against the weight decay as without it
 	sum := net.loss(logits, b.Truth(0, b.N), net.sampleWeights(b), scale)
 	if weight > 0 {
-		net.targets = grow(net.targets, b.N)
+		net.targets = Grow(net.targets, b.N)
 		for i, y := range b.Labels {
 			net.targets[i] = y * b.Weight(i)
 		}

@@ -37,7 +37,7 @@ func (l *Lookup) Values(b *dataset.Batch, field int) *Values {
 		scratch := lookers.Get().(*looker)
 		defer lookers.Put(scratch)
 		c := &scratch.untold
-		*c = column{field: field, keys: c.keys[:0], ends: grow(c.ends, b.N)}
+		*c = column{field: field, keys: c.keys[:0], ends: Grow(c.ends, b.N)}
 		c.add(b, 0, b.N)
 		scratch.unique.Build(c.keys)
 		f.setValues(c, &scratch.unique, slices.Repeat([]bool{true}, len(scratch.unique.Keys)), b)
@@ -78,18 +78,18 @@ var lookers = sync.Pool{New: func() any { return new(looker) }}
 func (m *Unknown) Look(b *dataset.Batch, to *Lookup) error {
 	l := lookers.Get().(*looker)
 	defer lookers.Put(l)
-	l.columns = grow(l.columns, len(m.fields))
+	l.columns = Grow(l.columns, len(m.fields))
 	told := 0
 	for i := range m.fields {
 		if m.plan.Tells(m.spec, i) {
 			c := &l.columns[told]
-			*c = column{field: i, history: m.fields[i].Sequence != "", keys: c.keys[:0], ends: grow(c.ends, b.N)}
+			*c = column{field: i, history: m.fields[i].Sequence != "", keys: c.keys[:0], ends: Grow(c.ends, b.N)}
 			told++
 		}
 	}
 	columns := l.columns[:told]
 	fillColumns(columns, b)
-	to.fields = grow(to.fields, len(m.fields))
+	to.fields = Grow(to.fields, len(m.fields))
 	for i := range to.fields {
 		f := &to.fields[i]
 		*f = fieldLookup{Keys: f.Keys[:0], Only: f.Only[:0]}
@@ -139,7 +139,7 @@ func (c *column) add(b *dataset.Batch, first, end int) {
 // setValues takes in a column, and which of its different keys are known.
 func (f *fieldLookup) setValues(c *column, unique *dedup, known []bool, b *dataset.Batch) {
 	f.Keys, f.Known, f.distinct = append(f.Keys[:0], unique.Keys...), known, len(known)
-	f.Only = grow(f.Only, b.N)
+	f.Only = Grow(f.Only, b.N)
 	start := int32(0)
 	for r, end := range c.ends {
 		f.Only[r] = -1

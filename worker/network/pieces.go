@@ -40,7 +40,7 @@ func (net *Network) computeSamples(s *Slot, rows *lines, weights []float32, lo, 
 	net.dInput = net.Plan.Room(net.dInput, embedding.Samples{N: n})
 	span{rows, net.input, lo, n}.gather(1)
 	logits := net.model.Forward(s.Dense, model.Input{N: n, Columns: net.input, Dense: s.Data.DenseOf(lo, hi), Train: true, Stream: net.dropStream(s)})
-	net.dLogits = grow(net.dLogits, len(logits))
+	net.dLogits = Grow(net.dLogits, len(logits))
 	if len(weights) > 0 {
 		weights = weights[lo:hi]
 	}

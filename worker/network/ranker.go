@@ -144,7 +144,7 @@ func (r *Ranker) compare(some []*standing, part int) {
 	for _, s := range some {
 		r.users = append(r.users, s.user...)
 	}
-	r.scores = grow(r.scores, len(some)*items)
+	r.scores = Grow(r.scores, len(some)*items)
 	gemm.Gemm(false, true, len(some), items, r.width, r.users, r.width, r.vectors[part*r.width:], r.parts*r.width, r.scores, items, false)
 	for i, s := range some {
 		scores := r.scores[i*items:][:items]

@@ -45,7 +45,7 @@ func (c *RecordCache) recall(s *Slot, fields *fieldTables) presence {
 	}
 	scratch := c.scratch.Take(func() *recallScratch { return new(recallScratch) })
 	defer c.scratch.Give(scratch)
-	scratch.places = grow(scratch.places, len(s.Records.Numbers))
+	scratch.places = Grow(scratch.places, len(s.Records.Numbers))
 	places := scratch.places
 	for i, row := range s.Records.Numbers { // nothing else, so that many of these cache misses overlap
 		places[i] = split.places[row]
@@ -77,8 +77,8 @@ func (c *keptSplit) copyRecords(s *Slot, places []recordPlace, fields int) {
 	if c.lanes[0].weighted {
 		expected /= 2
 	}
-	x.words = grow(x.words, expected)[:0]
-	b.Weights = grow(b.Weights, expected)[:0]
+	x.words = Grow(x.words, expected)[:0]
+	b.Weights = Grow(b.Weights, expected)[:0]
 	x.starts = append(x.starts[:0], 0)
 	for i, at := range places {
 		if i%recallAhead == 0 {
@@ -112,7 +112,7 @@ func (c *keptSplit) prefetch(places []recordPlace) {
 
 // numberForLane replaces the split's numbers in an index by those of the lane, and counts them. They are sorted already.
 func (r *recallScratch) numberForLane(x *index, split *keptSplit) {
-	r.inLane = grow(r.inLane, len(split.values))
+	r.inLane = Grow(r.inLane, len(split.values))
 	inLane := r.inLane
 	for _, number := range split.common { // they belong to every lane
 		inLane[number]++
@@ -128,8 +128,8 @@ func (r *recallScratch) numberForLane(x *index, split *keptSplit) {
 	for _, number := range split.common {
 		inLane[number]--
 	}
-	x.values = grow(x.values, len(r.met))
-	x.counts = grow(x.counts, len(r.met))
+	x.values = Grow(x.values, len(r.met))
+	x.counts = Grow(x.counts, len(r.met))
 	values, counts, ofSplit := x.values, x.counts, split.values
 	for i, number := range r.met {
 		values[i] = ofSplit[number]
@@ -144,7 +144,7 @@ func (r *recallScratch) numberForLane(x *index, split *keptSplit) {
 
 // scanCounts sets met to the values that have occurrences. No processor foresees which these are, so it has no branch.
 func (r *recallScratch) scanCounts() {
-	met := grow(r.met, len(r.inLane))
+	met := Grow(r.met, len(r.inLane))
 	n := uint32(0)
 	for number, count := range r.inLane {
 		met[n] = uint32(number)
@@ -155,7 +155,7 @@ func (r *recallScratch) scanCounts() {
 
 // scanMarks is scanCounts for a split with many more values than the lane has words.
 func (r *recallScratch) scanMarks(words, common []uint32) {
-	r.marks = grow(r.marks, len(r.inLane)/64+1)
+	r.marks = Grow(r.marks, len(r.inLane)/64+1)
 	marks, met := r.marks, r.met[:0]
 	for _, number := range common {
 		marks[number/64] |= 1 << (number % 64)

@@ -192,7 +192,7 @@ func (net *Network) numberInSplit(s *Slot, split *keptSplit, kept *keptLane) {
 		kept.open = make([]value, 0, len(x.rowless))
 	}
 	split.reserve(len(x.values))
-	s.Records.inSplit = grow(s.Records.inSplit, len(x.values))
+	s.Records.inSplit = Grow(s.Records.inSplit, len(x.values))
 	numbers := s.Records.inSplit
 	for i := range numbers {
 		numbers[i] = unnumbered

@@ -22,7 +22,7 @@ type InBatch struct {
 // Loss is that of model.InBatch, for the vectors that the network has computed from a batch.
 func (l *InBatch) Loss(d *job.Data, dVectors, vectors []float32, b *dataset.Batch, scale float32) float64 {
 	task, id := d.Retrieval(), d.ItemID()
-	l.ids = grow(l.ids, b.N)
+	l.ids = Grow(l.ids, b.N)
 	for i := range l.ids {
 		l.ids[i] = uint64(b.Values(i, id)[0])
 	}

@@ -25,7 +25,7 @@ func (s *Scorer) CacheRows(gather func(table int, dst []float32, keys []shard.Ke
 	s.decode = gather
 	s.rows = &rowCache{read: func(row []float32, field int32, k shard.Key) {
 		for _, part := range net.Plan.Fields[field] {
-			stored, key[0] = grow(stored, net.Plan.Tables[part.Table].Width), part.Key.Row(k)
+			stored, key[0] = Grow(stored, net.Plan.Tables[part.Table].Width), part.Key.Row(k)
 			gather(part.Table, stored, key)
 			for c, piece := range part.Pieces {
 				copy(row[piece.At:], stored[piece.Off:][:piece.Width])
@@ -55,7 +55,7 @@ type cachedKey struct {
 func (c *rowCache) bytes() int { return 16*len(c.slots) + 4*len(c.values) }
 
 func (c *rowCache) reset() {
-	c.slots, c.values = append(c.slots[:0], make([]cachedKey, min(max(64, len(c.slots)), rowCacheBytes/64))...), grow(c.values, c.width)
+	c.slots, c.values = append(c.slots[:0], make([]cachedKey, min(max(64, len(c.slots)), rowCacheBytes/64))...), Grow(c.values, c.width)
 }
 
 // slot returns that of a key, or the free one where it belongs.
@@ -114,7 +114,7 @@ func (s *Scorer) gatherCached() {
 		// Most values of a cross are rare, so a cache would only slow their counts down.
 		s.decode(len(net.Plan.Tables)+i, r.values, keys)
 	}
-	s.index = grow(s.index, len(data.Keys))
+	s.index = Grow(s.index, len(data.Keys))
 	s.rows.find(s.index, data.Keys, data.Offsets, 0, int32(data.Fields))
 	net.weigh(&s.slot)
 	net.input = net.Plan.Room(net.input, s.slot.samples())

@@ -33,7 +33,7 @@ func (a *Admitted) fold(v value, fields *fieldTables) value {
 // candidates returns the places of the values that the filters let pass, in the memory of places. No processor foresees which
 // these are, so it has no branch on that.
 func (a *Admitted) candidates(places []uint32, values []value, fields *fieldTables) []uint32 {
-	places = grow(places, len(values))
+	places = Grow(places, len(values))
 	n := 0
 	for i, v := range values {
 		places[n] = uint32(i)

@@ -80,7 +80,7 @@ func (net *Network) Find(s *Slot) {
 		if net.Plan.Tables[i].OOV {
 			r.oov = int(r.unique.Index[len(s.keys[i])-1])
 		}
-		r.values = grow(r.values, len(r.unique.Keys)*r.width)
+		r.values = Grow(r.values, len(r.unique.Keys)*r.width)
 	}
 }
 
@@ -208,7 +208,7 @@ func packingOf(t *embedding.Table, sparse bool) (p wire.Packing) {
 func (s *Slot) clearGradients() {
 	for i := range s.tables {
 		r := &s.tables[i]
-		r.grads = grow(r.grads, len(r.values))
+		r.grads = Grow(r.grads, len(r.values))
 		clear(r.grads)
 	}
 }

@@ -100,7 +100,7 @@ func (s *Scorer) Score(ctx context.Context, r *request.Records) ([]float32, erro
 
 // average replaces the first member's scores by the mean of all members, which are added in their order.
 func (s *Scorer) average(ctx context.Context, r *request.Records, scores []float32) error {
-	s.sums = grow(s.sums, len(scores))
+	s.sums = Grow(s.sums, len(scores))
 	for i, p := range scores {
 		s.sums[i] = float64(p)
 	}
@@ -189,7 +189,7 @@ func (s *Scorer) fill(r *request.Records) bool {
 		return false
 	}
 	for c, of := range net.columns {
-		net.input[c] = grow(net.input[c], entries*of.Width)
+		net.input[c] = Grow(net.input[c], entries*of.Width)
 	}
 	return w.Fill(net.input, r.Keys, r.Fields, r.Shared, net.Plan.Tables[0].Precision)
 }
@@ -240,6 +240,6 @@ func (r *tableRows) oneByOne(keys []shard.Key, width int, places []int32, from i
 	for at := from; at < len(keys); at++ {
 		index = append(index, int32(at))
 	}
-	r.unique.Keys, r.unique.Index, r.unique.Counts = keys, index, grow(r.unique.Counts, len(keys))
-	r.width, r.values = width, grow(r.values, len(keys)*width)
+	r.unique.Keys, r.unique.Index, r.unique.Counts = keys, index, Grow(r.unique.Counts, len(keys))
+	r.width, r.values = width, Grow(r.values, len(keys)*width)
 }

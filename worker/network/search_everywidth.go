@@ -68,12 +68,12 @@ func (e *everyWidth) prepare(s *Slot) {
 	net := e.net
 	net.growGradients(s.Data.N)
 	e.input = append(e.input[:0], net.input[net.search.super.column]...)
-	e.uniform, e.teacher = grow(e.uniform, s.Data.Fields), grow(e.teacher, len(net.dLogits))
+	e.uniform, e.teacher = Grow(e.uniform, s.Data.Fields), Grow(e.teacher, len(net.dLogits))
 	if e.ddense == nil {
 		e.ddense, e.dInput = net.NewDense(), make([][]float32, len(net.columns))
 	}
 	for c := range net.input {
-		e.dInput[c] = grow(e.dInput[c], len(net.input[c]))
+		e.dInput[c] = Grow(e.dInput[c], len(net.input[c]))
 		clear(net.dInput[c])
 	}
 	for k := range net.model.Params() {

@@ -81,7 +81,7 @@ func (c *sampleGates) tensors(dense [][]float32) [][]float32 { return dense[c.fi
 // decide computes the logits of all samples' gates.
 func (c *sampleGates) decide(s *Slot, train bool) {
 	n := s.Data.N
-	c.codes, c.logits = grow(c.codes, n*s.Data.Fields*embedding.Codes), grow(c.logits, n*c.gates)
+	c.codes, c.logits = Grow(c.codes, n*s.Data.Fields*embedding.Codes), Grow(c.logits, n*c.gates)
 	s.samples().Codes(c.codes)
 	c.net.Forward(c.tensors(s.Dense), c.logits, c.codes, n, train)
 }
@@ -102,7 +102,7 @@ func (c *sampleGates) open(s *Slot, input [][]float32, train bool) {
 		}
 	case s.Step > c.start:
 		c.decide(s, true)
-		c.p, c.z = grow(c.p, len(c.logits)), grow(c.z, len(c.logits))
+		c.p, c.z = Grow(c.p, len(c.logits)), Grow(c.z, len(c.logits))
 		kernel.SigmoidSlice(c.p, c.logits)
 		supernet.DrawGates(c.z, c.p, random.Stream(c.seed, random.Gates, s.Step, uint64(s.Lane), 0))
 		c.plain = append(c.plain[:0], input[c.column]...)
@@ -129,15 +129,15 @@ func (c *sampleGates) gradient(s *Slot, dInput [][]float32) {
 // openClusters masks x by the clusters of the samples; open has the gates of the
 // clusters' centres as numbers.
 func (c *sampleGates) openClusters(s *Slot, x, open []float32) {
-	c.centres = grow(c.centres, c.clusters)
+	c.centres = Grow(c.centres, c.clusters)
 	for i := range c.centres {
-		c.centres[i] = grow(c.centres[i], len(c.bits))
+		c.centres[i] = Grow(c.centres[i], len(c.bits))
 		supernet.Pack(c.centres[i], open[i*c.gates:(i+1)*c.gates])
 	}
 	c.factors = append(c.factors[:0], open...)
 	supernet.ClusterMasks(c.factors, c.gates)
 	c.decide(s, false)
-	c.of = grow(c.of, s.Data.N)
+	c.of = Grow(c.of, s.Data.N)
 	for i := range c.of {
 		supernet.Pack(c.bits, c.logits[i*c.gates:(i+1)*c.gates])
 		c.of[i] = supernet.Nearest(c.bits, c.centres)

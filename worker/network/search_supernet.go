@@ -107,7 +107,7 @@ func (p *prefixes) open(s *Slot, input [][]float32, train bool) {
 	if !train {
 		return
 	}
-	p.widths = grow(p.widths, s.Data.N*s.Data.Fields)
+	p.widths = Grow(p.widths, s.Data.N*s.Data.Fields)
 	p.sampler.Draw(p.widths, s.Step, uint64(s.Lane), s.Data.N)
 	p.gradient(s, input) // masking is its own backward pass
 }

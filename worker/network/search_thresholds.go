@@ -53,7 +53,7 @@ func (h *thresholds) ofRow(row []float32) []float32 { return row[h.own : h.own+h
 func (h *thresholds) open(s *Slot, _ [][]float32, _ bool) {
 	for i := range s.tables {
 		r := &s.tables[i]
-		r.seen = grow(r.seen, len(r.values))
+		r.seen = Grow(r.seen, len(r.values))
 		copy(r.seen, r.values)
 		in, out := h.rows(r.values, r.width), h.rows(r.seen, r.width)
 		if h.soft {
@@ -61,7 +61,7 @@ func (h *thresholds) open(s *Slot, _ [][]float32, _ bool) {
 			continue
 		}
 		h.findLimits(s, i)
-		r.excess = grow(r.excess, len(r.unique.Keys))
+		r.excess = Grow(r.excess, len(r.unique.Keys))
 		supernet.Prune(out, in, h.limit, h.limits, h.norm, r.excess)
 	}
 }
@@ -70,7 +70,7 @@ func (h *thresholds) open(s *Slot, _ [][]float32, _ bool) {
 func (h *thresholds) eachSoft(s *Slot, table int, f func(row int, limits []float32)) {
 	r := &s.tables[table]
 	if h.tensor >= 0 {
-		h.limits = grow(h.limits, h.shared)
+		h.limits = Grow(h.limits, h.shared)
 		kernel.SigmoidSlice(h.limits, h.of(s.Dense[h.tensor], table))
 	}
 	for u := range r.unique.Keys {
@@ -83,7 +83,7 @@ func (h *thresholds) softLimits(table, row []float32) []float32 {
 	if h.tensor >= 0 {
 		return table
 	}
-	h.limits = grow(h.limits, h.ownWidth)
+	h.limits = Grow(h.limits, h.ownWidth)
 	kernel.SigmoidSlice(h.limits, h.ofRow(row))
 	return h.limits
 }
@@ -92,13 +92,13 @@ func (h *thresholds) softLimits(table, row []float32) []float32 {
 func (h *thresholds) findLimits(s *Slot, table int) {
 	r, n := &s.tables[table], len(s.tables[table].unique.Keys)
 	shared := h.of(s.Dense[h.tensor], table)[0]
-	h.limit = grow(h.limit, n)
+	h.limit = Grow(h.limit, n)
 	clear(h.limit)
 	h.limits = append(h.limits[:0], shared)
 	if h.ownWidth == 0 {
 		return
 	}
-	h.limits = grow(h.limits, n)
+	h.limits = Grow(h.limits, n)
 	for u := range n {
 		h.limit[u], h.limits[u] = int32(u), h.hardLimit(shared, r.values[u*r.width:])
 	}
@@ -183,7 +183,7 @@ func sigmoidGradient(d, sigmoids []float32) {
 func (h *thresholds) hardGradient(s *Slot, table int, d []float32) {
 	r := &s.tables[table]
 	h.findLimits(s, table)
-	h.dLimits = grow(h.dLimits, len(h.limits))
+	h.dLimits = Grow(h.dLimits, len(h.limits))
 	clear(h.dLimits)
 	supernet.PruneBackward(h.rows(r.grads, r.width), h.rows(r.values, r.width), h.limit, h.norm, r.excess, h.dLimits, h.instead(r))
 	if h.ownWidth == 0 {

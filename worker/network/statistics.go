@@ -54,7 +54,7 @@ func (net *Network) findCounters(s *Slot) {
 		}
 		r := &c.counters[i]
 		r.unique.Build(keys)
-		r.width, r.values = embedding.CounterWidth, grow(r.values, len(r.unique.Keys)*embedding.CounterWidth)
+		r.width, r.values = embedding.CounterWidth, Grow(r.values, len(r.unique.Keys)*embedding.CounterWidth)
 	}
 }
 
@@ -76,7 +76,7 @@ func (net *Network) tally(s *Slot) {
 	for i := range c.counters {
 		r := &c.counters[i]
 		if r.grads = r.grads[:0]; s.Counts || net.LosesRows(net.Plan.Counters[i]) {
-			r.grads = grow(r.grads, len(r.values))
+			r.grads = Grow(r.grads, len(r.values))
 			clear(r.grads)
 		}
 	}

@@ -79,7 +79,7 @@ type valueSorter struct {
 
 // sort sorts the values, and returns the new place of each in the memory of ranks.
 func (s *valueSorter) sort(ranks []uint32, values []value, fields *fieldTables) []uint32 {
-	s.byTable = grow(s.byTable, len(fields.plan.Tables)+1)
+	s.byTable = Grow(s.byTable, len(fields.plan.Tables)+1)
 	for table := range s.byTable {
 		s.byTable[table] = s.byTable[table][:0]
 	}
@@ -87,7 +87,7 @@ func (s *valueSorter) sort(ranks []uint32, values []value, fields *fieldTables) 
 		own := &s.byTable[fields.of[v.field]]
 		*own = append(*own, entry{key: v.key, at: int32(i), field: v.field})
 	}
-	ranks = grow(ranks, len(values))
+	ranks = Grow(ranks, len(values))
 	rank := uint32(0)
 	for _, own := range s.byTable {
 		for _, e := range s.keys.sort(own) {

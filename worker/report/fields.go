@@ -9,6 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/internal/numbering"
 )
 
 // Field is what the data have of a field, and how its embedding does.
@@ -145,10 +146,7 @@ const fieldsShown = 60
 
 // fieldLines are the fields as the page shows them, and how many it leaves out.
 func (r *Run) fieldLines(faults map[string]string) (rows []fieldLine, more int) {
-	shown := make([]int, len(r.Result.Fields))
-	for i := range shown {
-		shown[i] = i
-	}
+	shown := numbering.UpTo(len(r.Result.Fields))
 	if more = len(shown) - fieldsShown; more > 0 {
 		slices.SortStableFunc(shown, func(a, b int) int {
 			x, y := r.Result.Fields[a], r.Result.Fields[b]

@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/network"
 )
 
 // adder adds the gradients of neighbouring lanes that this worker computes, so that it
@@ -152,7 +153,7 @@ func (a *adder) addSlots(s, o *slot) {
 		tasks = append(tasks, func() {
 			places := placePool.Get().(*[]int32)
 			defer placePool.Put(places)
-			*places = grow(*places, len(mine[i].Keys)+len(others[i].Keys))
+			*places = network.Grow(*places, len(mine[i].Keys)+len(others[i].Keys))
 			addRows(&sum[i], mine[i], others[i], *places)
 		})
 	}
@@ -168,7 +169,7 @@ func (a *adder) addSlots(s, o *slot) {
 func addRows(sum *client.RowGradients, a, b client.RowGradients, places []int32) {
 	ofA, ofB := places[:len(a.Keys)], places[len(a.Keys):]
 	n := merge(ofA, ofB, a.Keys, b.Keys)
-	keys, counts, values := grow(sum.Keys, n), grow(sum.Counts, n), grow(sum.Values, n*a.Width)
+	keys, counts, values := network.Grow(sum.Keys, n), network.Grow(sum.Counts, n), network.Grow(sum.Values, n*a.Width)
 	clear(counts)
 	for done := copy(values, negativeZero); done < len(values); {
 		done += copy(values[done:], values[:done])
@@ -203,12 +204,4 @@ func merge(ofA, ofB []int32, a, b []shard.Key) (n int) {
 		}
 	}
 	return n
-}
-
-// grow returns s with length n, reallocated only when its capacity is too small.
-func grow[T any](s []T, n int) []T {
-	if cap(s) < n {
-		return make([]T, n, n+n/4)
-	}
-	return s[:n]
 }

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/fathom-train/fathom/compute/eval"
@@ -281,15 +280,8 @@ func short(v float64) string {
 
 // together runs f(0) to f(n-1) at the same time.
 func together(n int, f func(i int) error) error {
-	if n == 1 {
-		return f(0)
-	}
 	errs := make([]error, n)
-	var g sync.WaitGroup
-	for i := range n {
-		g.Go(func() { errs[i] = f(i) })
-	}
-	g.Wait()
+	parallel.For(n, n, func(_, i int) { errs[i] = f(i) })
 	return errors.Join(errs...)
 }
 

@@ -3,11 +3,12 @@ package bench
 import (
 	"context"
 	"fmt"
-	"os"
 	"runtime"
 	"runtime/debug"
 	"slices"
 	"time"
+
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/compute/random"
@@ -174,13 +175,5 @@ func smallGradient(n int, stream uint64) []float32 {
 // does not tell.
 func residentBytes() float64 {
 	debug.FreeOSMemory()
-	text, err := os.ReadFile("/proc/self/statm")
-	if err != nil {
-		return 0
-	}
-	var size, pages float64
-	if _, err := fmt.Sscan(string(text), &size, &pages); err != nil {
-		return 0
-	}
-	return pages * float64(os.Getpagesize())
+	return float64(engine.Resident())
 }

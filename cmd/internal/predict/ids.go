@@ -84,12 +84,9 @@ func (r *Retrieval) writeCompleted(ctx context.Context, out *os.File, columns []
 	blank := r.Model.Request()
 	defer blank.Close() // the caller keeps the model open
 	blank.Keep()
-	to, err := request.NewSentFile(out, blank.Sent(), nil)
-	if err != nil {
-		return err
-	}
+	to := request.NewSentFile(out, blank.Sent())
 	unscored := make([]float32, retrievedRows)
-	err = r.each(ctx, columns, func(_ context.Context, c *retrieved) error {
+	err := r.each(ctx, columns, func(_ context.Context, c *retrieved) error {
 		return r.askByIDs(columns, c, func(q *engine.Request) error {
 			c.sent = q.Sent()
 			return nil

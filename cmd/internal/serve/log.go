@@ -257,11 +257,7 @@ func (l *requestLog) begin(a *logged) (*logFile, error) {
 		f.logWriter = newShownFile(file, a.shown.layout, l.members)
 		return f, nil
 	}
-	sent, err := request.NewSentFile(file, a.Sent, nil)
-	if err != nil {
-		return nil, errors.Join(err, file.Close(), os.Remove(file.Name()))
-	}
-	f.logWriter = sentFile{sent}
+	f.logWriter = sentFile{request.NewSentFile(file, a.Sent)}
 	return f, nil
 }
 

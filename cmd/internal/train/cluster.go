@@ -129,15 +129,7 @@ func (l *localCluster) Stop() (cpu map[string]float64, err error) {
 		return nil, fmt.Errorf("stop the cluster: %w", err)
 	}
 	<-l.counted
-	cpu = map[string]float64{}
-	for role, u := range l.Cluster.Usage() {
-		cpu[string(role)] = (u.User + u.System).Seconds()
-	}
-	return cpu, nil
+	return l.CPUSeconds(), nil
 }
 
-func (l *localCluster) Kill() {
-	now, cancel := context.WithCancel(context.Background())
-	cancel()
-	_ = l.Cluster.Stop(now) // it reports what had to be killed, which is all
-}
+func (l *localCluster) Kill() { l.StopNow() }

@@ -13,7 +13,7 @@ type knob struct {
 	name, path string
 	// whole says that its values are integers.
 	whole bool
-	// alone says that naming it turns other defaults of version 1 off, which must then be written out.
+	// alone says that other defaults follow from it, which must be written out to stay as they are.
 	alone bool
 }
 

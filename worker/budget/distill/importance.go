@@ -18,10 +18,6 @@ type moments struct {
 	x, g, xx, gg, gx []float32
 }
 
-func newMoments(dim int) *moments {
-	return &moments{dim: dim, products: make([]float32, (2*dim+1)*(2*dim+1))}
-}
-
 // add takes n vectors that are a stride apart. It returns its scratch memory for the next call.
 func (m *moments) add(x, g []float32, n, stride int, rows []float32) []float32 {
 	if m.n += float32(n); n == 0 || m.dim == 0 {
@@ -74,7 +70,7 @@ func (t *Teacher) importance(n *Net) (tables [][]*moments, total float64) {
 	tables = make([][]*moments, len(n.Plan.Tables))
 	for i, of := range n.Plan.Tables {
 		for c := 0; c < len(of.Columns) && len(n.Maps[i]) > 0; c++ {
-			tables[i] = append(tables[i], newMoments(of.Columns[c].Width))
+			tables[i] = append(tables[i], &moments{dim: of.Columns[c].Width, products: make([]float32, (2*of.Columns[c].Width+1)*(2*of.Columns[c].Width+1))})
 		}
 	}
 	copies := make([]*Net, min(threads(), len(t.exams)))

@@ -12,7 +12,7 @@ import (
 func TestMomentsHaveTheBitsOfSeparateProducts(t *testing.T) {
 	const n, stride, batches = 256, 40, 3
 	for _, d := range []int{1, 2, 7, 16, 33} {
-		m, ones := newMoments(d), slices.Repeat([]float32{1}, n)
+		m, ones := &moments{dim: d, products: make([]float32, (2*d+1)*(2*d+1))}, slices.Repeat([]float32{1}, n)
 		sumX, sumG, xx, gg, gx := make([]float32, d), make([]float32, d), make([]float32, d*d), make([]float32, d*d), make([]float32, d*d)
 		for batch := range uint64(batches) {
 			x, g := make([]float32, n*stride), make([]float32, n*stride)

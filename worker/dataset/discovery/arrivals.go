@@ -96,8 +96,8 @@ func TakeSurvey(ctx context.Context, d job.Data) (s Survey, err error) {
 	return s, nil
 }
 
-// WithListing is what 0.6 had in place of a Snapshot, and serves the jobs that it has interrupted. listed returns checksums of the names of the files
-// that were found under the context, or nil if those are over 16,384. Given these as only, patterns and folders stand for no other files.
-func WithListing(ctx context.Context, only []uint32) (_ context.Context, listed func() []uint32) {
+// WithListing is what 0.6 had in place of a Snapshot, and serves the jobs that it has interrupted. Under the context, patterns and
+// folders stand only for the files whose names have one of the ascending checksums.
+func WithListing(ctx context.Context, only []uint32) context.Context {
 	return storage.WithListing(ctx, only)
 }

@@ -26,21 +26,12 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
-// ServedEvents begins the names of the files of events that a server writes.
-const ServedEvents = "served-"
-
-// ServedName returns what follows ServedEvents in the name of a file, if a server has written it.
-func ServedName(file string) (rest string, served bool) {
+// IsServed reports whether a server has written a file.
+func IsServed(file string) bool {
 	if bucket.IsURL(file) {
 		file, _, _ = strings.Cut(file, "?")
 	}
-	return strings.CutPrefix(path.Base(file), ServedEvents)
-}
-
-// IsServed reports whether a server has written a file.
-func IsServed(file string) bool {
-	_, served := ServedName(file)
-	return served
+	return strings.HasPrefix(path.Base(file), "served-")
 }
 
 // requestColumn has the id of the list that an event was an answer to.

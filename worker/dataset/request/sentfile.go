@@ -90,8 +90,8 @@ func (s *Sent) storedKinds() []ColumnKind {
 }
 
 // NewSentFile begins a file for requests like the first one. Its schema depends only on the model, and on whether the
-// request is Irregular. The last argument is not used any more.
-func NewSentFile(w io.WriteSeeker, first *Sent, _ *SentFile) (*SentFile, error) {
+// request is Irregular.
+func NewSentFile(w io.WriteSeeker, first *Sent) *SentFile {
 	e := encode.New(first.schema)
 	f := &SentFile{reader: &Values{e: e}, scores: first.scoreColumns(), columns: make([]sentAs, len(first.columns))}
 	var fields []arrow.Field
@@ -125,7 +125,7 @@ func NewSentFile(w io.WriteSeeker, first *Sent, _ *SentFile) (*SentFile, error) 
 	s := arrow.NewSchema(append(fields, answered...), nil)
 	f.rows = array.NewRecordBuilder(memory.DefaultAllocator, s)
 	f.to = parquet.NewWriter(w, s)
-	return f, nil
+	return f
 }
 
 func (c *sentAs) stored() arrow.DataType {

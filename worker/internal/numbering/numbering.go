@@ -52,3 +52,12 @@ func (m *Keys) Reset() {
 	m.All = m.All[:0]
 	clear(m.slots)
 }
+
+// UpTo returns the numbers from 0 to n-1.
+func UpTo(n int) []int {
+	all := make([]int, n)
+	for i := range all {
+		all[i] = i
+	}
+	return all
+}

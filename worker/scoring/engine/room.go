@@ -13,7 +13,7 @@ import (
 // checkRoom refuses a model that does not fit beside what this process holds: while models change
 // there are two. Loading it would end the process, and with it the model in service.
 func checkRoom(m *artifact.Manifest) error {
-	limit, resident, need := artifact.MemoryLimit(), resident(), uint64(0)
+	limit, resident, need := artifact.MemoryLimit(), Resident(), uint64(0)
 	for _, t := range m.Tables {
 		if m.Compact() { // opening it has taken all that it needs
 			break
@@ -40,8 +40,8 @@ func GarbageBytes() int {
 	return int(min(byMachine, debug.SetMemoryLimit(-1)/8))
 }
 
-// resident is the memory of this process; 0 where the system does not tell.
-func resident() uint64 {
+// Resident is the memory of this process; 0 where the system does not tell.
+func Resident() uint64 {
 	text, err := os.ReadFile("/proc/self/statm")
 	if err != nil {
 		return 0

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/fathom-train/fathom/worker/gate"
+
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
@@ -227,12 +229,12 @@ func printFollower(a *app.App, o app.Output, f *proto.Follower, workdir string) 
 		}
 		for _, file := range l.GetFiles() {
 			if why := file.GetHeldBack(); why != "" {
-				fmt.Fprintf(out, "  %s: %s\n", text.Line(follow.FileName(file)), text.Line(why))
+				fmt.Fprintf(out, "  %s: %s\n", text.Line(gate.Name(file.GetName())), text.Line(why))
 			}
 		}
 	}
 	for _, w := range f.GetWaiting() {
-		fmt.Fprintf(out, "waits: %s\n", text.Line(follow.FileName(w)))
+		fmt.Fprintf(out, "waits: %s\n", text.Line(gate.Name(w.GetName())))
 	}
 	if f.GetAside() > 0 {
 		fmt.Fprintln(out, "A file that was set aside (quarantined) is tried again when it changes, or by: "+follow.RetryCommand(workdir, "FILE"))
@@ -242,7 +244,7 @@ func printFollower(a *app.App, o app.Output, f *proto.Follower, workdir string) 
 
 // filesOf names the first file of a link, and counts the others.
 func filesOf(l *proto.FollowLink) string {
-	files := text.Line(follow.FileName(l.GetFiles()[0]))
+	files := text.Line(gate.Name(l.GetFiles()[0].GetName()))
 	if n := l.GetCount(); n > 1 {
 		files += fmt.Sprintf(" and %d more", n-1)
 	}

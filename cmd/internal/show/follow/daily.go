@@ -14,9 +14,6 @@ import (
 // A follower prints one line for each day. Its figures come from the history, and its outcome from the links, because the
 // history learns of that a moment later.
 
-// FileName is the name of a file without the settings of its store, as leave-out and retry take it.
-func FileName(f *proto.FollowedFile) string { return gate.Name(f.GetName()) }
-
 // publishedDays returns the days that the models behind the number after, up to newest, have learned or whose labels have matured for them.
 func publishedDays(f *proto.Follower, history []report.Day, after, newest uint64) (days []report.Day) {
 	links := map[uint64]*proto.FollowLink{}

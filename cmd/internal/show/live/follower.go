@@ -12,18 +12,9 @@ import (
 	"github.com/fathom-train/fathom/worker/report"
 )
 
-// followers is implemented by coordinators that can follow files.
-type followers interface {
-	Following(ctx context.Context) (*proto.Follower, error)
-}
-
 // lookAtFollower notes the cluster's follower. Without an answer, the page keeps what was told last.
 func (b *Board) lookAtFollower(ctx context.Context, c Coordinator) {
-	asked, ok := c.(followers)
-	if !ok {
-		return
-	}
-	f, err := asked.Following(ctx)
+	f, err := c.Following(ctx)
 	if err != nil {
 		return
 	}

@@ -28,6 +28,7 @@ type Coordinator interface {
 	Nodes(ctx context.Context) ([]*proto.NodeStatus, error)
 	Groups(ctx context.Context, job string) (*proto.GroupsReply, error)
 	Watch(ctx context.Context, job string, f func(*proto.JobStatus) error) error
+	Following(ctx context.Context) (*proto.Follower, error)
 }
 
 // Page serves a board.

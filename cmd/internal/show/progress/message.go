@@ -14,9 +14,13 @@ const (
 
 // WriteMessage writes an event that consists of a text, as one line of JSON.
 func WriteMessage(w io.Writer, event, text string) {
-	line, err := json.Marshal(map[string]string{"event": event, "text": text})
+	writeJSON(w, map[string]string{"event": event, "text": text})
+}
+
+func writeJSON(w io.Writer, v any) {
+	line, err := json.Marshal(v)
 	if err != nil {
-		panic(fmt.Sprintf("fathom: BUG: %v", err)) // every string can be encoded
+		panic(fmt.Sprintf("fathom: BUG: %v", err)) // only numbers that are not finite could do it
 	}
 	fmt.Fprintf(w, "%s\n", line)
 }

@@ -3,7 +3,6 @@ package progress
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -232,9 +231,5 @@ func writeEventJSON(w io.Writer, now time.Time, e event) {
 		q := report.QualityOf(e.score)
 		line.AUC, line.LogLoss, line.Values = &q.AUC, q.LogLoss, q.Values
 	}
-	text, err := json.Marshal(line)
-	if err != nil {
-		panic(fmt.Sprintf("fathom: BUG: %v", err)) // only numbers that are not finite could do it
-	}
-	fmt.Fprintf(w, "%s\n", text)
+	writeJSON(w, line)
 }
