@@ -15,7 +15,7 @@ import (
 )
 
 // fileName is the file in the store; docs/formats/models.md describes it.
-const fileName = "state.json"
+const fileName = "standing.json"
 
 // Status is the content of that file.
 type Status struct {
