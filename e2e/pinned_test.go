@@ -42,8 +42,8 @@ func writePinnedJob(t *testing.T) string {
   model: {embedding_dim: 4}, train: {epochs: 2, batch_size: 256}, cluster: {workers: 1, ps: 1}}}`, dir))
 }
 
-// Each line of testdata/hashes.txt has a name, a model hash and the settings that give it. Users rely on these hashes, so lines are
-// added but hashes never change. If a default of version 2 is improved, a line gets its earlier value as a setting.
+// Each line of testdata/hashes.txt has a name, a model hash and the settings that give it. A hash changes only with
+// a default. If a single default is improved, a line gets its earlier value as a setting.
 // Unlike the pinned networks of worker/trainer, these jobs need a coordinator, which fits bins and sets budgets.
 func TestJobsKeepTheirHashes(t *testing.T) {
 	tier.CI(t)
