@@ -77,7 +77,7 @@ func TestACalibrationIsPartOfTheModel(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	day, fresh := clicks(t, 1, 30000, asUsual), clicks(t, 2, 30000, asUsual)
-	skewed := []string{"--set", "spec.data.holdout={valid: 0.3, test: 0.1}", "--set", "spec.train={epochs: 3, positive_weight: 3, restore_best: true}", "--set", "spec.data.negative_rate=0.5"}
+	skewed := []string{"--set", "spec.data.holdout={valid: 0.3, test: 0.1}", "--set", "spec.train={epochs: 2, positive_weight: 3, restore_best: true}", "--set", "spec.data.negative_rate=0.5"}
 	calibrated := slices.Clip(append(skewed, "--set", "spec.calibration.method=platt"))
 
 	_, plain := trainClicks(t, day, skewed...)

@@ -22,6 +22,7 @@ spec:
     train: ["day*.csv"]
     fields: [{name: user}, {name: item}, {name: rate, column: item, statistic: target}]
   model: {name: fm, embedding_dim: 4}
+  updates: {retrain_share: 0}
   cluster: {workers: 1, ps: 1, shards: 2}
 `
 

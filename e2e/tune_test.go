@@ -24,9 +24,10 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: clicks}
 spec:
+  defaults: none
   data: {format: csv, train: [%s], valid: [%s], test: [%s], fields: [{name: user}, {name: item}, {name: city}]}
   model: {embedding_dim: 4, hidden: [8]}
-  train: {epochs: 3, batch_size: 256, lanes: 1, optimizer: {name: adam, learning_rate: 0.05}}
+  train: {epochs: 3, batch_size: 256, lanes: 1, pipeline_depth: 1, optimizer: {name: adam, learning_rate: 0.05}}
   cluster: {shards: 1}
 `
 

@@ -22,8 +22,9 @@ func withRecipe(t *testing.T, test func(j *Job, facts job.Facts)) {
 		jobs *= 4
 	}
 	for n := range jobs {
-		j := &Job{Number: n, File: "job.yaml", Sets: []string{"spec.defaults=2", "spec.train=null", modes[Pick(n, 100, len(modes))]}}
+		j := &Job{Number: n, File: "job.yaml", Sets: []string{"spec.train=null", modes[Pick(n, 100, len(modes))]}}
 		j.draw()
+		j.Sets = slices.DeleteFunc(j.Sets, func(set string) bool { return slices.Contains(withoutRules, set) })
 		if n%2 == 0 { // the recipe has most to say about the default optimizer
 			j.Sets = append(j.Sets, "spec.train.optimizer={}", "spec.train.average_weights=null")
 		}

@@ -58,9 +58,11 @@ var features = [][]choice{
 	},
 	{nil, nil, {"spec.budget.training=1MB"}, {"spec.train.state_precision=bf16"}, {"spec.train.optimizer.row_wise=true"}},
 	append(histories(), nil, nil, nil, nil, nil, nil),
-	{nil, {"spec.defaults=none", "spec.train.pipeline_depth=1"}},
+	{nil, withoutRules},
 	{nil, nil, {"spec.data.weight=tier"}},
 }
+
+var withoutRules = []string{"spec.defaults=none", "spec.train.pipeline_depth=1"}
 
 const severalTasks = `spec.data.tasks=[{name: clicked}, {name: bought, given: clicked},
   {name: spent, type: regression, loss: tweedie, weight: 0.5}, {name: grade, type: multiclass, classes: [a, b, c]}]`
