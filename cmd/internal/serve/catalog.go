@@ -53,14 +53,13 @@ func (f *followed) loadCatalog(ctx context.Context, v *version, files []discover
 
 // followCatalog keeps the catalog of all loaded versions up to date until ctx ends.
 func (f *followed) followCatalog(ctx context.Context) {
-	tick := time.NewTicker(catalogEvery)
-	defer tick.Stop()
+	tick := time.Tick(catalogEvery)
 	var before []discovery.Arrived
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-tick:
 		}
 		files, err := f.catalogFiles(ctx)
 		// A file that is written in place must stand still first, because a part of it may be a valid catalog.

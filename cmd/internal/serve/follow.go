@@ -92,13 +92,12 @@ func (f *followed) accept(column string) {
 
 // follow checks the store until ctx ends.
 func (f *followed) follow(ctx context.Context) {
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
+	tick := time.Tick(lookEvery)
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-tick:
 			f.look(ctx, time.Now())
 		}
 	}

@@ -184,8 +184,7 @@ func (l *requestLog) close() {
 
 func (l *requestLog) run() {
 	defer close(l.done)
-	tick := time.NewTicker(time.Second / 2)
-	defer tick.Stop()
+	tick := time.Tick(time.Second / 2)
 	for {
 		select {
 		case a := <-l.incoming:
@@ -199,7 +198,7 @@ func (l *requestLog) run() {
 				l.finish(f)
 			}
 			return
-		case now := <-tick.C:
+		case now := <-tick:
 			for _, f := range slices.Clone(l.files) {
 				if now.Sub(f.began) >= f.life {
 					l.finish(f)

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fathom-train/fathom/worker/scoring/engine"
@@ -29,24 +31,21 @@ func newMetrics(to prometheus.Registerer) *metrics {
 		return prometheus.Opts{Namespace: "fathom", Subsystem: "serve", Name: name, Help: help}
 	}
 	model := []string{"model"}
-	m := &metrics{
-		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Namespace: "fathom", Subsystem: "serve", Name: "request_seconds",
+	with := promauto.With(to)
+	return &metrics{
+		seconds: with.NewHistogramVec(prometheus.HistogramOpts{Namespace: "fathom", Subsystem: "serve", Name: "request_seconds",
 			Help:    "Time of answered requests, by stage: read the records, wait for a processor, score, write the answer.",
 			Buckets: prometheus.ExponentialBuckets(0.00005, 2, 16)}, []string{"model", "stage"}),
-		records:      prometheus.NewCounterVec(prometheus.CounterOpts(opts("records_total", "Records scored.")), model),
-		refused:      prometheus.NewCounterVec(prometheus.CounterOpts(opts("refused_total", "Requests without scores: too many came, or their deadline passed.")), model),
-		failed:       prometheus.NewCounterVec(prometheus.CounterOpts(opts("errors_total", "Requests answered with an error, by the status of HTTP or gRPC.")), []string{"code"}),
-		logged:       prometheus.NewCounterVec(prometheus.CounterOpts(opts("logged_records_total", "Records of sampled requests: written to a file, or lost.")), []string{"outcome"}),
-		diverted:     prometheus.NewCounterVec(prometheus.CounterOpts(opts("diverted_total", "Requests that another version answered, because they lack a column that theirs needs.")), model),
-		changes:      prometheus.NewCounterVec(prometheus.CounterOpts(opts("model_changes_total", "Models loaded after the first one.")), model),
-		step:         prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("model_step", "Training step of the current version.")), model),
-		stale:        prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("model_stale", "1 while the model store cannot be read or a version that it asks for cannot be loaded, else 0.")), model),
-		catalogStale: prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("catalog_stale", "1 while the files of --catalog cannot be loaded, else 0.")), model),
+		records:      with.NewCounterVec(prometheus.CounterOpts(opts("records_total", "Records scored.")), model),
+		refused:      with.NewCounterVec(prometheus.CounterOpts(opts("refused_total", "Requests without scores: too many came, or their deadline passed.")), model),
+		failed:       with.NewCounterVec(prometheus.CounterOpts(opts("errors_total", "Requests answered with an error, by the status of HTTP or gRPC.")), []string{"code"}),
+		logged:       with.NewCounterVec(prometheus.CounterOpts(opts("logged_records_total", "Records of sampled requests: written to a file, or lost.")), []string{"outcome"}),
+		diverted:     with.NewCounterVec(prometheus.CounterOpts(opts("diverted_total", "Requests that another version answered, because they lack a column that theirs needs.")), model),
+		changes:      with.NewCounterVec(prometheus.CounterOpts(opts("model_changes_total", "Models loaded after the first one.")), model),
+		step:         with.NewGaugeVec(prometheus.GaugeOpts(opts("model_step", "Training step of the current version.")), model),
+		stale:        with.NewGaugeVec(prometheus.GaugeOpts(opts("model_stale", "1 while the model store cannot be read or a version that it asks for cannot be loaded, else 0.")), model),
+		catalogStale: with.NewGaugeVec(prometheus.GaugeOpts(opts("catalog_stale", "1 while the files of --catalog cannot be loaded, else 0.")), model),
 	}
-	if to != nil {
-		to.MustRegister(m.seconds, m.records, m.refused, m.failed, m.logged, m.diverted, m.changes, m.step, m.stale, m.catalogStale)
-	}
-	return m
 }
 
 // observer records the requests of one model in the metrics.

@@ -33,11 +33,10 @@ func (s *Server) count(_ net.Conn, is http.ConnState) {
 // alone would close an idle connection even if a request is already on its way.
 func (s *Server) part() {
 	s.listeners[0].Close() // it may be closed
-	look := time.NewTicker(10 * time.Millisecond)
-	defer look.Stop()
+	look := time.Tick(10 * time.Millisecond)
 	for silent := time.After(silentMost); s.connections.Load() > 0; {
 		select {
-		case <-look.C:
+		case <-look:
 		case <-silent:
 			return
 		}

@@ -99,13 +99,12 @@ func (w *writer) add(events []eventlog.SentEvent, urgent bool) *batch {
 func (w *writer) run(ctx context.Context) error {
 	h := health{setting: w.setting, part: "write", consequence: "events cannot be written to their folder, so a crash would lose them"}
 	h.note(nil)
-	tick := time.NewTicker(w.Flush)
-	defer tick.Stop()
+	tick := time.Tick(w.Flush)
 	files := rate.NewLimiter(filesPerSecond, filesAtOnce)
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-		case <-tick.C:
+		case <-tick:
 		case <-w.soon:
 		}
 		ctxtime.Sleep(ctx, files.Reserve().Delay())
