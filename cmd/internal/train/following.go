@@ -13,15 +13,8 @@ import (
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
-const (
-	// followedFile is, in the working directory of a run that follows files, their job as the cluster
-	// was started with it.
-
-	// ModelsDir is where its models go unless it is told otherwise.
-
-	// listFile is in every follower's model store, and a local cluster holds lockFile while it runs.
-	listFile, lockFile = "files.json", "lock"
-)
+// listFile is in every follower's model store, and a local cluster holds lockFile while it runs.
+const listFile, lockFile = "files.json", "lock"
 
 // Followed is the job of a working directory in which files are followed; nil: it is none.
 func Followed(dir string) (*job.Job, error) {

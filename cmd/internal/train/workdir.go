@@ -13,18 +13,10 @@ import (
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
-// Names in the working directory of a run.
+// Names in the working directory of a run, beside those of package trained.
 const (
-	// JobFile is the resolved job, so that the run can be resumed.
-
 	// DataDir is where a local cluster keeps etcd's and the servers' data.
 	DataDir = "data"
-	// ArtifactDir is the trained model.
-
-	// ResultFile is the result of a run that is done.
-
-	// CheckpointsDir is where checkpoints go unless the job says otherwise.
-
 	// BaselinesDir has the checkpoints of a comparison until it is finished. That it exists tells --resume to do so.
 	BaselinesDir = "baselines"
 	// asideDir is where the data go that a run resumed from a checkpoint leaves.

@@ -403,7 +403,8 @@ func Seen(sources []Source, s *schema.Schema) []bool {
 	return seen
 }
 
-// CheckColumns is CheckSeen for what Seen has returned. first is the first file.
+// CheckColumns refuses columns that Seen has found in no line: sparse files have
+// no header that a wrong number could be held against. first is the first file.
 func CheckColumns(split string, seen []bool, first Source, s *schema.Schema) error {
 	for c, name := range append([]string{s.Label}, s.Columns...) {
 		if seen[c] || s.Tolerance == schema.AnyFormat && s.MayLack(name) {
