@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/version"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -36,7 +35,7 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 		// Once begun it is finished, whoever leads then: the manifest is sound.
 		ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 		defer cancel()
-		err := stored.With(ctx, base, func(b checkpoint.Bucket) error {
+		err := checkpoint.With(ctx, base, func(b checkpoint.Bucket) error {
 			if err := addBases(ctx, m, a, chainedTo, amends); err != nil {
 				return err
 			}
@@ -85,7 +84,7 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 			return
 		}
 		run := m.Job + "-" + m.Run
-		if err := stored.With(ctx, base, func(b checkpoint.Bucket) error {
+		if err := checkpoint.With(ctx, base, func(b checkpoint.Bucket) error {
 			err := checkpoint.Prune(ctx, b, run, kept)
 			for _, name := range outdated {
 				err = errors.Join(err, checkpoint.Delete(ctx, b, name))

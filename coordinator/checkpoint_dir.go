@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
@@ -45,7 +44,7 @@ func (c *checkpoints) checkDir(ctx context.Context, now time.Time) {
 	l.side.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, dirCheckTimeout)
 		defer cancel()
-		err := stored.With(ctx, dir, func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
+		err := checkpoint.With(ctx, dir, func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		c.dirCheck = dirChecked

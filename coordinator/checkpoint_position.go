@@ -130,11 +130,7 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	var m *checkpoint.Manifest
-	err := stored.With(ctx, location, func(b checkpoint.Bucket) (err error) {
-		m, err = checkpoint.ReadManifest(ctx, b, "")
-		return err
-	})
+	_, m, err := checkpoint.OpenManifest(ctx, location)
 	if err != nil {
 		return nil, err
 	}

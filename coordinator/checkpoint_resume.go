@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/ctxtime"
@@ -136,7 +135,7 @@ func newestOwn(ctx context.Context, spec []byte, data string) (*manifestSource, 
 // checkpointsLike lists the complete checkpoints in a folder that are of the same training as a manifest, the
 // highest step first.
 func checkpointsLike(ctx context.Context, dir string, like *checkpoint.Manifest) (found []*proto.CheckpointInfo, err error) {
-	err = stored.With(ctx, dir, func(b checkpoint.Bucket) error {
+	err = checkpoint.With(ctx, dir, func(b checkpoint.Bucket) error {
 		all, err := checkpoint.List(ctx, b)
 		for _, e := range all {
 			m := e.Manifest
@@ -195,7 +194,7 @@ func (e *entry) finalCheckpoint() string {
 			return c.GetLocation()
 		}
 	}
-	if from := e.position.origin; from != nil && !from.Heir && from.Hash == hash {
+	if from := e.position.origin; from != nil && !from.WarmStart && from.Hash == hash {
 		return from.Location
 	}
 	return ""

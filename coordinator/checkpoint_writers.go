@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -28,9 +29,7 @@ func (c *checkpoints) chooseWriters(now time.Time) {
 				break
 			}
 		}
-		if a.writers[i] == "" {
-			a.writers[i] = leader
-		}
+		a.writers[i] = cmp.Or(a.writers[i], leader)
 	}
 }
 

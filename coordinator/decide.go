@@ -202,7 +202,7 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 // isItsOrigin reports whether the shards hold the very model of a checkpoint that they were formed from.
 func (r *run) isItsOrigin() bool {
 	from := r.position.origin
-	return from != nil && !from.Heir && from.Step == r.position.lastStep
+	return from != nil && !from.WarmStart && from.Step == r.position.lastStep
 }
 
 // restoresBest reports whether the job goes back to its best validation. In a job

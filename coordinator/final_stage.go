@@ -77,7 +77,7 @@ func (l *leader) beginFinalStage(r *run, now time.Time, step uint64, keep func(p
 		return nil
 	}
 	from := originOf(measured)
-	from.Heir, from.Version = true, step
+	from.WarmStart, from.Version = true, step
 	next := r.position.clone()
 	r.enterFinalStage(next, step, measured)
 	then := stageFinalTraining.at(r.firstStop(next))

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"encoding/hex"
 	"slices"
 	"time"
@@ -35,9 +36,7 @@ func (r *run) final(nodes map[string]*node, now time.Time) (groups []*proto.Grou
 			switch {
 			case g != nil && g.GetError() != "":
 			case g != nil && g.GetVersion() == r.position.lastStep && len(g.GetHash()) == hashBytes:
-				if at == nil {
-					at = g
-				}
+				at = cmp.Or(at, g)
 			case n.alive(now):
 				lagging = true
 			}
@@ -92,10 +91,7 @@ func (r *run) storedBytes(t *proto.TableStatus) uint64 {
 	if t.GetRows() == 0 || r.job.Spec.Search != nil {
 		return t.GetBytes()
 	}
-	precision, ok := r.layout.precisions[t.GetTable()]
-	if !ok { // servers of earlier versions do not name the table
-		precision = r.job.Spec.Embedding.Precision
-	}
+	precision := cmp.Or(r.layout.precisions[t.GetTable()], r.job.Spec.Embedding.Precision)
 	width := int(t.GetParameters() / t.GetRows())
 	return t.GetRows() * uint64(embedding.RowBytes(embedding.Stored(t.GetName(), precision), width))
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -34,10 +33,7 @@ func addBases(ctx context.Context, m *checkpoint.Manifest, a *attempt, location 
 		}
 		var err error
 		if before == nil {
-			err = stored.With(ctx, location, func(b checkpoint.Bucket) (err error) {
-				before, err = checkpoint.ReadManifest(ctx, b, "")
-				return err
-			})
+			_, before, err = checkpoint.OpenManifest(ctx, location)
 		}
 		if err != nil {
 			return err
@@ -55,7 +51,7 @@ func addBases(ctx context.Context, m *checkpoint.Manifest, a *attempt, location 
 // stayPut puts the replicas of a chained job or a final stage on the servers that held those before, where these can take them.
 func (l *leader) stayPut(r *run, placed [][]string, takers []string) [][]string {
 	from := r.position.origin
-	takesOver := from != nil && (from.Chained || from.Heir && r.position.inFinalStage())
+	takesOver := from != nil && (from.Chained || from.WarmStart && r.position.inFinalStage())
 	if r.before == nil || !takesOver || len(r.before.Shards) != len(placed) {
 		return placed
 	}

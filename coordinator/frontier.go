@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
@@ -101,7 +100,7 @@ func (l *leader) tendFrontier(ctx context.Context) {
 		l.side.Go(func() {
 			team := l.dispatcher.NewTeam(ctx, s.location, trained)
 			var found []byte
-			err := stored.With(ctx, s.location, func(b checkpoint.Bucket) error {
+			err := checkpoint.With(ctx, s.location, func(b checkpoint.Bucket) error {
 				m, err := checkpoint.ReadManifest(ctx, b, "")
 				if err != nil {
 					return err
@@ -185,7 +184,7 @@ func foundShape(ctx context.Context, j, before *job.Job, location string, of *ch
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	err = stored.With(ctx, location, func(b checkpoint.Bucket) error {
+	err = checkpoint.With(ctx, location, func(b checkpoint.Bucket) error {
 		searched := frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: of.StateHash}
 		f, err := frontier.Search(before.Spec.Budget, searched.Scorer(ctx, func([]frontier.Candidate) error { return errNotSearched }))
 		if err != nil || f.Chosen == 0 || f.Points[f.Chosen-1].Trainable() == "" {

@@ -8,6 +8,7 @@ import (
 
 	pb "google.golang.org/protobuf/proto"
 
+	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -31,11 +32,11 @@ type origin struct {
 	// DataDigest is that of the data the checkpoint was made with; empty when the
 	// checkpoint is of this very job.
 	DataDigest string `json:"data_digest,omitempty"`
-	// Heir: the checkpoint, or with Artifact the exported model, is of another job, of which
+	// WarmStart: the checkpoint, or with Artifact the exported model, is of another job, of which
 	// this one takes over what both have. It begins behind Version.
-	Heir     bool   `json:"heir,omitempty"`
-	Version  uint64 `json:"version,omitempty"`
-	Artifact bool   `json:"artifact,omitempty"`
+	WarmStart bool   `json:"heir,omitempty"`
+	Version   uint64 `json:"version,omitempty"`
+	Artifact  bool   `json:"artifact,omitempty"`
 	// Chained: see follow_chained.go.
 	Chained bool `json:"chained,omitempty"`
 	// Amends says that the checkpoint is of this job, which began as a chained one.
@@ -89,11 +90,8 @@ func (e *entry) groupRun() uint64 {
 	if e.position.generation == 0 {
 		return e.run
 	}
-	// SplitMix64: different for all generations of all runs, but for chance.
-	x := e.run + e.position.generation*0x9e3779b97f4a7c15
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
+	// Different for all generations of all runs, but for chance.
+	return random.Mix(e.run + e.position.generation*0x9e3779b97f4a7c15)
 }
 
 // groupJob names the job in orders to servers and their reports.
@@ -116,23 +114,18 @@ func (e *entry) groupJob() string {
 func (l *leader) reform(r *run, now time.Time, from *origin, then target, changes ...func(p *position)) *write {
 	if was := r.position.origin; from != nil && was != nil && (was.Chained || was.Amends) {
 		from.Amends = true
-		from.Chained = from.Heir // the final stage
+		from.Chained = from.WarmStart // the final stage
 	}
-	w := l.move(r, now, append(changes, func(p *position) {
+	w := l.disband(r, now, append(changes, func(p *position) {
 		if p.stage() != stagePending { // else a change has put it back into the queue
 			stageStarting.enter(p)
 		}
 		p.lastStep = then.LastStep
-		p.generation++
-		p.placed = true
 		p.origin, p.then = from, &then
 	})...)
-	w.ops = append(w.ops, store.Delete(l.keys.placement(r.number)))
 	install := w.apply
 	w.apply = func() {
 		r.before = r.entry.placement
-		r.entry.placement = nil
-		r.forgetShards()
 		install()
 		l.log.Info("the tables are rebuilt", "job", r.name, "generation", r.position.generation, "from", from)
 	}
@@ -162,7 +155,7 @@ func (l *leader) formAnew(r *run, now time.Time, node string) *write {
 	}})
 }
 
-// disband gives up the groups of a job that is starting.
+// disband gives up a job's groups, so that those of the next generation are formed.
 func (l *leader) disband(r *run, now time.Time, changes ...func(p *position)) *write {
 	w := l.move(r, now, append(changes, func(p *position) {
 		p.generation++
@@ -221,7 +214,7 @@ func (r *run) checkOrigin(nodes map[string]*node) (ok bool) {
 		return false
 	}
 	begins := from.Step
-	if from.Heir {
+	if from.WarmStart {
 		begins = from.Version
 	}
 	for _, g := range groups {
@@ -229,7 +222,7 @@ func (r *run) checkOrigin(nodes map[string]*node) (ok bool) {
 			return false
 		}
 	}
-	if from.Heir {
+	if from.WarmStart {
 		return true // its hash is that of another model
 	}
 	if got := modelHash(groups); got != from.Hash {

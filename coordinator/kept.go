@@ -45,7 +45,7 @@ func (e *entry) sources() []string {
 		return nil
 	}
 	all := []string{e.submitted.Source, e.position.status.GetRestoredFrom()}
-	if from := e.position.origin; from != nil && from.Heir && !e.position.inFinalStage() { // 0.6 has stored no Source
+	if from := e.position.origin; from != nil && from.WarmStart && !e.position.inFinalStage() { // 0.6 has stored no Source
 		all = append(all, from.Location)
 	}
 	return all
@@ -112,7 +112,7 @@ func (l *leader) keepOnly(ctx context.Context, e *entry, kept string) error {
 	if len(spare) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 		defer cancel()
-		if err := stored.With(ctx, j.Spec.Checkpoint.Dir, func(b checkpoint.Bucket) error { return stored.Retire(ctx, b, spare...) }); err != nil {
+		if err := checkpoint.With(ctx, j.Spec.Checkpoint.Dir, func(b checkpoint.Bucket) error { return stored.Retire(ctx, b, spare...) }); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/coordinator/store"
@@ -290,12 +291,7 @@ func isStoreError(err error) bool {
 }
 
 // poke makes the leader look at its state now.
-func (l *leader) poke() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
-}
+func (l *leader) poke() { parallel.Wake(l.wake) }
 
 // live lists the living nodes of a role by name. The caller holds mu, as for
 // everything below.

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
@@ -142,7 +141,7 @@ func (e *entry) beginning() (*position, error) {
 	p.status = &proto.JobStatus{Job: s.Job, Phase: proto.Phase_PHASE_PENDING, SpecDigest: s.SpecDigest, CreatedUnixNano: s.CreatedUnixNano, StartedUnixNano: s.StartedUnixNano,
 		Splits: s.Splits, Parts: s.Parts, Fields: s.Fields, TeacherAuc: s.TeacherAuc, Notices: s.Notices, Inherited: s.Inherited,
 		Checkpoints: s.Checkpoints, RestoredFrom: s.RestoredFrom, Resharding: s.Resharding, Usage: s.Usage}
-	if from := was.origin; from != nil && from.Heir && !was.inFinalStage() {
+	if from := was.origin; from != nil && from.WarmStart && !was.inFinalStage() {
 		p.inherit(from)
 	}
 	first, err := newRun(nil, &entry{name: e.name, spec: e.spec, position: p})
@@ -200,7 +199,7 @@ func (s *manifestSource) adopt(ctx context.Context, at *position) error {
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
 	dir, _ := checkpoint.Split(s.origin.Location, 2)
-	if err := stored.With(ctx, dir, func(b checkpoint.Bucket) error { return checkpoint.Present(ctx, b, s.manifest) }); err != nil {
+	if err := checkpoint.With(ctx, dir, func(b checkpoint.Bucket) error { return checkpoint.Present(ctx, b, s.manifest) }); err != nil {
 		return err
 	}
 	p := s.position

@@ -7,6 +7,7 @@ import (
 
 	pb "google.golang.org/protobuf/proto"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/job"
@@ -112,12 +113,7 @@ func (l *leader) refreshOrders(now time.Time) {
 	}
 }
 
-func (k *joinStream) announce() {
-	select {
-	case k.changed <- struct{}{}:
-	default:
-	}
-}
+func (k *joinStream) announce() { parallel.Wake(k.changed) }
 
 // wanted is the order a node should have; nil: it may go on with what it has.
 func (l *leader) wanted(n *node, routes []*proto.ShardRoute, leaders []string, now time.Time) *proto.NodeOrder {

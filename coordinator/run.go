@@ -311,7 +311,7 @@ func (r *run) noteGroups(n *node, nodes map[string]*node, now time.Time) {
 		}
 		if g.GetError() != "" {
 			from := r.position.origin
-			own := from != nil && (!from.Heir || r.position.inFinalStage()) && from.DataDigest == "" // a checkpoint of this very job
+			own := from != nil && (!from.WarmStart || r.position.inFinalStage()) && from.DataDigest == "" // a checkpoint of this very job
 			if !r.placement.Formed && g.GetUnusable() && !(own && g.GetOutage()) && r.unusable(&r.placement.Shards[g.GetShard()], nodes) {
 				r.fail(!own, "%s: %s", n.name, g.GetError())
 			}

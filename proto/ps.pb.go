@@ -365,7 +365,6 @@ type ScanReply struct {
 	Weights       []float32              `protobuf:"fixed32,3,rep,packed,name=weights,proto3" json:"weights,omitempty"` // [keys, width]
 	Schema        []byte                 `protobuf:"bytes,4,opt,name=schema,proto3" json:"schema,omitempty"`            // of the state machine, as JSON
 	Factors       []byte                 `protobuf:"bytes,5,opt,name=factors,proto3" json:"factors,omitempty"`          // of the learning rates, where rows are updated lazily
-	Sorted        bool                   `protobuf:"varint,6,opt,name=sorted,proto3" json:"sorted,omitempty"`           // as in the request, unless the server is too old to sort
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -433,13 +432,6 @@ func (x *ScanReply) GetFactors() []byte {
 		return x.Factors
 	}
 	return nil
-}
-
-func (x *ScanReply) GetSorted() bool {
-	if x != nil {
-		return x.Sorted
-	}
-	return false
 }
 
 type PartialRequest struct {
@@ -836,14 +828,13 @@ const file_proto_ps_proto_rawDesc = "" +
 	"\x04from\x18\x05 \x01(\x04R\x04from\x12\x12\n" +
 	"\x04rows\x18\x06 \x01(\rR\x04rows\x12\x1a\n" +
 	"\bdescribe\x18\a \x01(\bR\bdescribe\x12\x16\n" +
-	"\x06sorted\x18\b \x01(\bR\x06sorted\"\x99\x01\n" +
+	"\x06sorted\x18\b \x01(\bR\x06sorted\"\x87\x01\n" +
 	"\tScanReply\x12\x14\n" +
 	"\x05total\x18\x01 \x01(\x04R\x05total\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\x06R\x04keys\x12\x18\n" +
 	"\aweights\x18\x03 \x03(\x02R\aweights\x12\x16\n" +
 	"\x06schema\x18\x04 \x01(\fR\x06schema\x12\x18\n" +
-	"\afactors\x18\x05 \x01(\fR\afactors\x12\x16\n" +
-	"\x06sorted\x18\x06 \x01(\bR\x06sorted\"b\n" +
+	"\afactors\x18\x05 \x01(\fR\afactorsJ\x04\b\x06\x10\a\"b\n" +
 	"\x0ePartialRequest\x12\x10\n" +
 	"\x03run\x18\x01 \x01(\x04R\x03run\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x12\n" +

@@ -102,7 +102,6 @@ func (h *hostedGroup) writeShard(ctx context.Context, o *proto.CheckpointOrder, 
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, b.Close()) }()
 	name := fmt.Sprintf("shard-%05d-%s-%x.fck", h.ordered().GetShard(), o.GetId(), h.server.incarnation)
 	sum := newChecksum()
 	var written fsm.CheckpointFile

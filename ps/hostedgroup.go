@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/internal/relay"
@@ -266,12 +267,8 @@ func (h *hostedGroup) inspect(f func(*fsm.State)) bool {
 }
 
 func (h *hostedGroup) rouse() {
-	for _, c := range []chan struct{}{h.wake, h.steer} {
-		select {
-		case c <- struct{}{}:
-		default:
-		}
-	}
+	parallel.Wake(h.wake)
+	parallel.Wake(h.steer)
 }
 
 // seen is what the coordinator wants to know at once when it changes.
@@ -297,7 +294,8 @@ func (h *hostedGroup) tend(ctx context.Context, g *replica.Group, schema []byte)
 		open := g.Inspect(func(state *fsm.State) {
 			changed = state.Changed()
 			version, now.configured = state.Version()
-			phase = state.Phase()
+			configured, _ := state.Schema()
+			phase = configured.Phase
 		})
 		if !open {
 			return

@@ -7,7 +7,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/fsm"
-	"github.com/fathom-train/fathom/ps/internal/machine"
+	"github.com/fathom-train/fathom/ps/machine"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/ps/wire"
 )
@@ -29,12 +29,8 @@ const (
 	crowdedPause = 2 * time.Second
 )
 
-// MachineMemory returns the bytes that this process may use according to its
-// control group and the machine; 0 when neither tells.
-func MachineMemory() uint64 { return machine.Memory() }
-
 // DefaultMemoryLimit is the limit when none is given.
-func DefaultMemoryLimit() uint64 { return uint64(memoryShare * float64(MachineMemory())) }
+func DefaultMemoryLimit() uint64 { return uint64(memoryShare * float64(machine.Memory())) }
 
 // memory keeps what this server holds below its limit. The decision is made by
 // the leader before a push enters the log: in the state machine, replicas on

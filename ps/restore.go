@@ -36,20 +36,13 @@ func away(err error, seen bool) bool {
 // replica.Config.Seed.
 const seedIndex = 1
 
-// openCheckpoint opens the ordered checkpoint; the caller closes its bucket.
+// openCheckpoint opens the ordered checkpoint.
 func openCheckpoint(ctx context.Context, from *proto.RestoreSource) (checkpoint.Bucket, *checkpoint.Manifest, error) {
-	b, err := checkpoint.Open(ctx, from.GetLocation())
-	if err != nil {
-		return nil, nil, err
-	}
-	m, err := checkpoint.ReadManifest(ctx, b, "")
+	b, m, err := checkpoint.OpenManifest(ctx, from.GetLocation())
 	if err == nil && m.Step != from.GetStep() {
 		err = fmt.Errorf("the checkpoint is of step %d, step %d was ordered", m.Step, from.GetStep())
 	}
-	if err != nil {
-		return nil, nil, errors.Join(err, b.Close())
-	}
-	return b, m, nil
+	return b, m, err
 }
 
 // readShard builds the state of one shard from a checkpoint.
@@ -58,7 +51,6 @@ func readShard(ctx context.Context, from *proto.RestoreSource, schema fsm.Schema
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, b.Close()) }()
 	l, err := fsm.NewLoader(schema, m.Step, keys)
 	if err != nil {
 		return nil, err

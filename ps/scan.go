@@ -17,14 +17,14 @@ func (v *service) Scan(ctx context.Context, req *proto.ScanRequest) (*proto.Scan
 	return fromReplica(v, groupKey{req.GetRun(), req.GetShard()}, func(_ *hostedGroup, g *replica.Group) (*proto.ScanReply, error) {
 		ctx, cancel := context.WithTimeout(ctx, v.server.cfg.PullWait)
 		defer cancel()
-		reply := &proto.ScanReply{Sorted: req.GetSorted()}
+		reply := new(proto.ScanReply)
 		err := g.Read(ctx, req.GetVersion(), func(state *fsm.State) (err error) {
 			if req.GetDescribe() {
 				reply.Schema, reply.Factors, err = state.Describe(req.GetRun())
 				return err
 			}
 			rows := int(min(uint64(req.GetRows()), scanFloatsMax/uint64(max(1, state.Width(uint16(req.GetTable()))))))
-			keys, weights, total, err := state.ScanBy(req.GetSorted(), req.GetRun(), req.GetVersion(), uint16(req.GetTable()), int(req.GetFrom()), max(1, rows))
+			keys, weights, total, err := state.Scan(req.GetSorted(), req.GetRun(), req.GetVersion(), uint16(req.GetTable()), int(req.GetFrom()), max(1, rows))
 			if err != nil {
 				return err
 			}

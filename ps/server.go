@@ -230,12 +230,7 @@ func (s *Server) releasePushes() {
 }
 
 // rouse makes the host loop look at order and groups again.
-func (s *Server) rouse() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
+func (s *Server) rouse() { parallel.Wake(s.wake) }
 
 // die ends Run with err.
 func (s *Server) die(err error) {

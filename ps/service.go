@@ -93,31 +93,25 @@ func (v *service) Push(ctx context.Context, in *proto.Frame) (*proto.Frame, erro
 	if err != nil {
 		return nil, v.server.statusOf(nil, err)
 	}
-	h, err := v.find(groupKey{header.Run, header.Shard})
-	if err != nil {
-		return nil, v.server.statusOf(nil, err)
-	}
-	limit := v.server.cfg.InFlightBytes
-	size := min(int64(len(in.GetBody())), limit)
-	if !v.server.pushBytes.TryAcquire(size) {
-		v.server.releasePushes()
-		return nil, v.server.statusOf(h, refuse(proto.Reason_REASON_OVERLOADED, "pushes of %d bytes wait for their commit: send it again", limit))
-	}
-	defer v.server.pushBytes.Release(size)
-	duplicate, err := v.push(ctx, h, header, chunks)
-	if err != nil {
-		return nil, v.server.statusOf(h, err)
-	}
-	v.server.metrics.pushed(len(in.GetBody()), duplicate, time.Since(start))
-	giveBack(in)
-	return &proto.Frame{}, nil
+	return fromReplica(v, groupKey{header.Run, header.Shard}, func(h *hostedGroup, g *replica.Group) (*proto.Frame, error) {
+		limit := v.server.cfg.InFlightBytes
+		size := min(int64(len(in.GetBody())), limit)
+		if !v.server.pushBytes.TryAcquire(size) {
+			v.server.releasePushes()
+			return nil, refuse(proto.Reason_REASON_OVERLOADED, "pushes of %d bytes wait for their commit: send it again", limit)
+		}
+		defer v.server.pushBytes.Release(size)
+		duplicate, err := v.push(ctx, h, g, header, chunks)
+		if err != nil {
+			return nil, err
+		}
+		v.server.metrics.pushed(len(in.GetBody()), duplicate, time.Since(start))
+		giveBack(in)
+		return &proto.Frame{}, nil
+	})
 }
 
-func (v *service) push(ctx context.Context, h *hostedGroup, header wire.PushHeader, chunks [][]byte) (duplicate bool, err error) {
-	g, err := h.replica()
-	if err != nil {
-		return false, err
-	}
+func (v *service) push(ctx context.Context, h *hostedGroup, g *replica.Group, header wire.PushHeader, chunks [][]byte) (duplicate bool, err error) {
 	id, inParts, err := check(header, chunks)
 	if err != nil {
 		return false, err
@@ -134,13 +128,11 @@ func (v *service) push(ctx context.Context, h *hostedGroup, header wire.PushHead
 	}
 	ctx, cancel := context.WithTimeout(ctx, v.server.cfg.PushWait)
 	defer cancel()
-	if !configured {
-		if _, leads := g.Leader(); leads {
-			return false, refuse(proto.Reason_REASON_NOT_READY, "shard %d is not configured yet", header.Shard)
-		}
-	}
 	together := false // else Propose refuses where another one leads, which judges by its own memory
 	if _, leads := g.Leader(); leads {
+		if !configured {
+			return false, refuse(proto.Reason_REASON_NOT_READY, "shard %d is not configured yet", header.Shard)
+		}
 		if err := v.server.disk.admit(v.server.cfg.Node); err != nil {
 			return false, err
 		}

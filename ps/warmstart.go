@@ -50,7 +50,6 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, b.Close()) }()
 	earlier := m.TrainedSpec
 	if len(earlier) == 0 {
 		earlier = m.Spec
@@ -133,12 +132,7 @@ func forget(ctx context.Context, spec []byte, keys shard.Range, builder *fsm.War
 
 // inheritAges gives the rows of a retrained model the ages that they have in the checkpoint at a location.
 func inheritAges(ctx context.Context, location string, marks []uint64, keys shard.Range, builder *fsm.WarmStartBuilder) (err error) {
-	b, err := checkpoint.Open(ctx, location)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, b.Close()) }()
-	m, err := checkpoint.ReadManifest(ctx, b, "")
+	b, m, err := checkpoint.OpenManifest(ctx, location)
 	if err != nil {
 		return err
 	}

@@ -27,8 +27,8 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
-	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/machine"
 	"github.com/fathom-train/fathom/worker/finish"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
@@ -362,7 +362,7 @@ func tellsRoutine(a *app.App, f *runFlags) bool {
 
 // fitMemory is train.FitMemory for this machine.
 func fitMemory(a *app.App, j *job.Job, f *runFlags, insist bool) {
-	said := train.FitMemory(j, ps.MachineMemory(), insist)
+	said := train.FitMemory(j, machine.Memory(), insist)
 	if said != "" && !strings.HasPrefix(said, train.Fits) {
 		a.Warnf("%s: %s", j.Metadata.Name, said)
 	} else if said != "" && tellsRoutine(a, f) {

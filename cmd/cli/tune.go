@@ -25,9 +25,9 @@ import (
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
-	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/machine"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
 )
@@ -222,7 +222,7 @@ func placeTrials(a *app.App, cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) er
 	}
 	jobfile.OneServer(j, given)
 	train.OneWorker(j, given)
-	train.FitMemory(j, ps.MachineMemory(), cmd.Flags().Changed("workers"))
+	train.FitMemory(j, machine.Memory(), cmd.Flags().Changed("workers"))
 	c := j.Spec.Cluster
 	t.OwnCheckpoints = true
 	t.ClusterSets = append(t.ClusterSets, fmt.Sprint("spec.cluster.workers=", c.Workers), fmt.Sprint("spec.cluster.ps=", c.PS), fmt.Sprint("spec.cluster.replicas=", c.Replicas))

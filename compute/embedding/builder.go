@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -144,7 +145,7 @@ func (b *builder) field(f Field, number uint64) ([]Part, error) {
 }
 
 // salt returns one of the salts of a field or a table.
-func salt(of, number uint64) uint64 { return mix(mix(of*golden) + number) }
+func salt(of, number uint64) uint64 { return random.Mix(random.Mix(of*golden) + number) }
 
 // quotient returns the two parts of a field of method qr.
 func (b *builder) quotient(f Field, width int, number uint64) ([]Part, error) {

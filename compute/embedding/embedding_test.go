@@ -413,9 +413,9 @@ func TestATableWithoutEmbeddingsHasNoWidthInItsName(t *testing.T) {
 	}
 }
 
-// TestHeirOfATable: the same field in another width; rows never go to two tables. All are as wide as
+// TestSuccessorOfATable: the same field in another width; rows never go to two tables. All are as wide as
 // the number behind their name, or 16.
-func TestHeirOfATable(t *testing.T) {
+func TestSuccessorOfATable(t *testing.T) {
 	table := func(name string) Named {
 		width := 16
 		if _, number, ok := strings.Cut(name, "."); ok && number != "1" {

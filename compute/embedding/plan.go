@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -139,19 +140,9 @@ func (m Key) Row(k shard.Key) shard.Key {
 	if m.Buckets == 0 {
 		return k
 	}
-	bucket := mix(uint64(k)^m.Salt) % m.Of / m.Divide % m.Buckets
-	return shard.Key(mix(m.Home + bucket*golden))
+	// Mix is a bijection, so different buckets of one home have different keys.
+	bucket := random.Mix(uint64(k)^m.Salt) % m.Of / m.Divide % m.Buckets
+	return shard.Key(random.Mix(m.Home + bucket*golden))
 }
 
 const golden = 0x9e3779b97f4a7c15
-
-// mix is the finalizer of SplitMix64, a bijection: different buckets of one home
-// have different keys.
-func mix(x uint64) uint64 {
-	x ^= x >> 30
-	x *= 0xbf58476d1ce4e5b9
-	x ^= x >> 27
-	x *= 0x94d049bb133111eb
-	x ^= x >> 31
-	return x
-}

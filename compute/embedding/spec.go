@@ -152,15 +152,9 @@ type Field struct {
 
 // WithDefaults fills in the settings that do not depend on the model.
 func (s Spec) WithDefaults() Spec {
-	if s.Tables == "" {
-		s.Tables = Shared
-	}
-	if s.Method == "" {
-		s.Method = Rows
-	}
-	if s.Precision == "" {
-		s.Precision = F32
-	}
+	s.Tables = cmp.Or(s.Tables, Shared)
+	s.Method = cmp.Or(s.Method, Rows)
+	s.Precision = cmp.Or(s.Precision, F32)
 	uses := func(method string) bool {
 		return s.Method == method || slices.ContainsFunc(s.Fields, func(f Field) bool { return f.Method == method })
 	}

@@ -135,7 +135,7 @@ func TestOneClassAndNoSamples(t *testing.T) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
-	if got := Merge(nil); !cmp.Equal(got, Result{AUC: 0.5, Values: valuesOf(func(func(pair) bool) {})}) {
+	if got := Merge(nil); !cmp.Equal(got, Result{AUC: 0.5}) {
 		t.Errorf("no blocks: %+v", got)
 	}
 }

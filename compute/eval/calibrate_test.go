@@ -62,7 +62,7 @@ func TestPlattMatchesTheMeanAtTheBoundOfTheSlope(t *testing.T) {
 	blocks := planted(1, 50_000, 2, 1)
 	slope, offset, _ := platt(blocks, was)
 	r := Merge(blocks)
-	c, _ := collect(blocks)
+	c := collect(blocks)
 	predicted := sums(c.bins, slope, offset).predicted
 	if slope*was > SlopeMax || slope < 1.2 || math.Abs(predicted/float64(r.Positives)-1) > 0.02 {
 		t.Errorf("slope %.3f and offset %.3f predict %.0f positives, and there are %d", slope, offset, predicted, r.Positives)
@@ -83,14 +83,14 @@ func TestDecilesKeepEqualScoresTogether(t *testing.T) {
 // The labels of 300 samples give the offset with a standard error of 0.14.
 func TestAKnownRateCorrectsTheMeanWithLessNoise(t *testing.T) {
 	const holdouts, want = 100, 0.25
-	all, _ := collect(planted(0, 100_000, 1, want))
+	all := collect(planted(0, 100_000, 1, want))
 	rate := 0.0
 	for _, b := range all.bins {
 		rate += b.positives / 100_000
 	}
 	var fromLabels, fromRate float64
 	for seed := range uint64(holdouts) {
-		c, _ := collect(planted(1+seed, 300, 1, want))
+		c := collect(planted(1+seed, 300, 1, want))
 		wrong := func(slope, offset float64, _ bool) float64 {
 			return math.Pow(sums(all.bins, slope, offset).predicted/100_000-rate, 2)
 		}
@@ -105,7 +105,7 @@ func TestAKnownRateCorrectsTheMeanWithLessNoise(t *testing.T) {
 func TestASmallHoldoutHardlyMovesAnInheritedSlope(t *testing.T) {
 	var free, trusted float64
 	for seed := range uint64(100) {
-		c, _ := collect(planted(seed, 60, 1, 0))
+		c := collect(planted(seed, 60, 1, 0))
 		slope, _, _ := c.Platt(0)
 		free = max(free, math.Abs(slope-1))
 		c.TrustSlope()
@@ -115,7 +115,7 @@ func TestASmallHoldoutHardlyMovesAnInheritedSlope(t *testing.T) {
 	if free < 0.3 || trusted > 0.15 {
 		t.Errorf("chance moves a right slope by up to %.2f, and an inherited one by %.2f", free, trusted)
 	}
-	c, _ := collect(planted(0, 20_000, 0.6, 0))
+	c := collect(planted(0, 20_000, 0.6, 0))
 	c.TrustSlope()
 	if slope, _, _ := c.Platt(0); math.Abs(slope-0.6) > 0.04 {
 		t.Errorf("a large holdout finds the slope %.2f, want 0.6", slope)
@@ -123,7 +123,7 @@ func TestASmallHoldoutHardlyMovesAnInheritedSlope(t *testing.T) {
 }
 
 func TestAKeptMeanStaysWhileTheSlopeIsFitted(t *testing.T) {
-	c, _ := collect(planted(1, 20_000, 0.6, 1))
+	c := collect(planted(1, 20_000, 0.6, 1))
 	c.KeepMean()
 	slope, offset, _ := c.PlattAtRate(0, 0.9)
 	before, after := sums(c.bins, 1, 0).predicted, sums(c.bins, slope, offset).predicted
@@ -135,7 +135,7 @@ func TestAKeptMeanStaysWhileTheSlopeIsFitted(t *testing.T) {
 func TestAFewEqualScoresDoNotPassForTheMean(t *testing.T) {
 	a := &Accumulator{}
 	a.Add([]float32{0.92, 0.92, 0.92}, []float32{1, 1, 0}, nil)
-	c, _ := collect([]*Accumulator{a})
+	c := collect([]*Accumulator{a})
 	c.TrustSlope()
 	if slope, offset, _ := c.PlattAtRate(0, 0.73); slope != 1 || offset != 0 {
 		t.Errorf("three records give the slope %.2f and the offset %.2f", slope, offset)
@@ -144,6 +144,15 @@ func TestAFewEqualScoresDoNotPassForTheMean(t *testing.T) {
 
 // platt fits the calibration of some blocks.
 func platt(blocks []*Accumulator, was float64) (slope, offset float64, ok bool) {
-	c, _ := collect(blocks)
+	c := collect(blocks)
 	return c.Platt(was)
+}
+
+func collect(blocks []*Accumulator) *Collector {
+	c := new(Collector)
+	for i, a := range blocks {
+		c.Add(i, a)
+	}
+	c.Result()
+	return c
 }

@@ -92,10 +92,8 @@ func (c *Collector) Result() (r Result, err error) {
 	for _, loss := range c.losses {
 		r.LogLoss += loss
 	}
-	pairs := c.pairs.ascending(&err)
-	c.bins = r.rank(pairs)
+	c.bins = r.rank(c.pairs.ascending(&err))
 	c.unit, r.LogLoss = r.Weight/r.Effective, r.LogLoss/cmp.Or(r.Weight, 1)
-	r.Values = valuesOf(pairs)
 	r.measureGroups(c.members.ascending(&err))
 	if c.file != nil {
 		err = errors.Join(err, c.file.Close())
@@ -106,14 +104,4 @@ func (c *Collector) Result() (r Result, err error) {
 	}
 	err = c.mergeParts(&r)
 	return r, err
-}
-
-// collect combines blocks in memory.
-func collect(blocks []*Accumulator) (*Collector, Result) {
-	c := new(Collector)
-	for i, a := range blocks {
-		c.Add(i, a)
-	}
-	r, _ := c.Result() // only a file can fail
-	return c, r
 }

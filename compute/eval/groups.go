@@ -125,9 +125,6 @@ func (r *Result) measureGroups(all iter.Seq[member]) {
 		r.GAUC = aucs / aucWeight
 	}
 	if ndcgWeight > 0 && !ungraded {
-		if r.Values == nil {
-			r.Values = map[string]float64{}
-		}
-		r.Values[NDCG] = ndcgs / ndcgWeight
+		r.Values = map[string]float64{NDCG: ndcgs / ndcgWeight}
 	}
 }

@@ -62,7 +62,11 @@ func BaseLogLoss(positives float64) float64 {
 // Merge combines blocks, given in block order. Sums are made in that order:
 // the same blocks give the same bits.
 func Merge(blocks []*Accumulator) Result {
-	_, r := collect(blocks)
+	c := new(Collector)
+	for i, a := range blocks {
+		c.Add(i, a)
+	}
+	r, _ := c.Result() // only a file can fail
 	return r
 }
 

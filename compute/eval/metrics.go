@@ -1,13 +1,12 @@
 package eval
 
 import (
-	"iter"
 	"slices"
 )
 
 // Metric is a number that says how good the scores of some samples are. Jobs can be
 // monitored by each of Metrics, and whatever stores or tells scores does so with all of
-// them: a new one is a line there, and the function that computes it.
+// them: a new one is a line there, and a member of Result or of its Values.
 type Metric struct {
 	// Name is that in jobs and in JSON.
 	Name string
@@ -19,9 +18,6 @@ type Metric struct {
 	Grouped bool
 	// OneLabel says that it means something when all samples have the same label.
 	OneLabel bool
-	// of computes it, a finite number, from pairs of score and label, sorted as in an
-	// Accumulator. Metrics without it are fields of a Result, or are computed by a task.
-	of func(pairs iter.Seq[pair]) float64
 }
 
 // The names of the metrics that are fields of a Result.
@@ -63,18 +59,4 @@ func MetricNamed(name string) (Metric, bool) {
 		return Metric{}, false
 	}
 	return metrics[i], true
-}
-
-// valuesOf computes the metrics that are no fields of a Result; nil when there are none.
-func valuesOf(pairs iter.Seq[pair]) map[string]float64 {
-	var values map[string]float64
-	for _, m := range metrics {
-		if m.of != nil {
-			if values == nil {
-				values = map[string]float64{}
-			}
-			values[m.Name] = m.of(pairs)
-		}
-	}
-	return values
 }

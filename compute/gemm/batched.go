@@ -128,9 +128,7 @@ func tallRest(s *scratch, rows, n, k int, a operand, c []float32, ldc int, accum
 			copy(s.edge[r*tileN:(r+1)*tileN], c[r*ldc+at:])
 		}
 		tileVector(k, &s.a[0], &s.b[j*k], &s.edge[0], tileN, accumulate)
-		for r := range rows {
-			copy(c[r*ldc+at:][:tileN], s.edge[r*tileN:])
-		}
+		copyRows(c[at:], ldc, s.edge[:], tileN, rows, tileN)
 	}
 }
 
@@ -175,8 +173,6 @@ func deepRest(s *scratch, rows, n, k int, a []float32, lda int, b []float32, ldb
 			copy(s.edge[r*tileN:(r+1)*tileN], c[r*ldc+j:])
 		}
 		tilesDirectVector(1, k, &strip[0], 1, tileM, &b[j], ldb, &s.edge[0], tileN, load)
-		for r := range rows {
-			copy(c[r*ldc+j:][:tileN], s.edge[r*tileN:])
-		}
+		copyRows(c[j:], ldc, s.edge[:], tileN, rows, tileN)
 	}
 }

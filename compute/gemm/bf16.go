@@ -1,8 +1,8 @@
 package gemm
 
 import (
-	"fmt"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -35,25 +35,14 @@ func RoundBF16(x float32) float32 {
 // bf16TinyBits are the bits of BF16Tiny; the upper 16 are its bfloat16.
 const bf16TinyBits = (127 - 56) << 23
 
-// GemmBF16 computes C = op(A) op(B) like Gemm, with both operands rounded by
+// GemmBF16 computes C = op(A) op(B) like GemmWith, with both operands rounded by
 // RoundBF16. The result has exactly the bits of Gemm on the rounded matrices:
 // one chain of float32 fused multiply-adds per element, along k, ascending.
 //
 // It does not add to C: a C with subnormal numbers would bring back what
 // RoundBF16 keeps out.
-func GemmBF16(transA, transB bool, m, n, k int, a []float32, lda int, b []float32, ldb int, c []float32, ldc int) {
-	runBF16(transA, transB, m, n, k, a, lda, b, ldb, c, ldc, Epilogue{})
-}
-
-// GemmBF16With is GemmBF16 with an epilogue.
-func GemmBF16With(transA, transB bool, m, n, k int, a []float32, lda int, b []float32, ldb int, c []float32, ldc int, e Epilogue) {
-	if e.Bias != nil && len(e.Bias) != n {
-		panic(fmt.Sprintf("gemm: BUG: bias of %d for %d columns", len(e.Bias), n))
-	}
-	runBF16(transA, transB, m, n, k, a, lda, b, ldb, c, ldc, e)
-}
-
-func runBF16(transA, transB bool, m, n, k int, a []float32, lda int, b []float32, ldb int, c []float32, ldc int, e Epilogue) {
+func GemmBF16(transA, transB bool, m, n, k int, a []float32, lda int, b []float32, ldb int, c []float32, ldc int, e Epilogue) {
+	e.check(n)
 	av, bv := view("A", transA, m, k, a, lda), view("B", transB, k, n, b, ldb)
 	view("C", false, m, n, c, ldc)
 	instruction := hasBF16()
@@ -79,7 +68,7 @@ type rounded struct{ a, b []float32 }
 
 var roundeds = sync.Pool{New: func() any { return new(rounded) }}
 
-// emulateBF16 is the definition of runBF16.
+// emulateBF16 is the definition of GemmBF16.
 func emulateBF16(transA, transB bool, m, n, k int, a []float32, lda int, b []float32, ldb int, c []float32, ldc int, e Epilogue) {
 	r := roundeds.Get().(*rounded)
 	defer roundeds.Put(r)
@@ -98,10 +87,7 @@ func emulateBF16(transA, transB bool, m, n, k int, a []float32, lda int, b []flo
 // roundMatrix returns the rounded matrix in one piece, in buf's memory if that
 // is large enough.
 func roundMatrix(buf []float32, rows, cols int, x []float32, ld int) []float32 {
-	if cap(buf) < rows*cols {
-		buf = make([]float32, rows*cols)
-	}
-	buf = buf[:rows*cols]
+	buf = slices.Grow(buf[:0], rows*cols)[:rows*cols]
 	if cols == 0 {
 		return buf
 	}

@@ -1,6 +1,10 @@
 package gemm
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/fathom-train/fathom/compute/parallel"
+)
 
 // The tile of the bfloat16 micro-kernel, and its blocks, as in gemm.go. Columns
 // that do not fill a strip of bfN, 16 at most, have one of bfHalf.
@@ -34,27 +38,22 @@ var scratchesBF16 = sync.Pool{New: func() any { return new(scratchBF16) }}
 // parallelBF16 gives every goroutine a range of rows of C, or of columns when C
 // is wider than high.
 func parallelBF16(parts, m, n, k int, a, b operand, c []float32, ldc int, e Epilogue) {
-	var wg sync.WaitGroup
 	size, tile := m, bfM
 	if n > m {
 		size, tile = n, bfN
 	}
-	step := (size + parts - 1) / parts
-	step = (step + tile - 1) / tile * tile
-	for lo := 0; lo < size; lo += step {
-		hi := min(lo+step, size)
-		wg.Go(func() {
-			if n > m {
-				multiplyBF16(m, hi-lo, k, a, b.from(0, lo), c[lo:], ldc, e, lo)
-			} else {
-				multiplyBF16(hi-lo, n, k, a.from(lo, 0), b, c[lo*ldc:], ldc, e, 0)
-			}
-		})
-	}
-	wg.Wait()
+	step := roundUp((size+parts-1)/parts, tile)
+	parallel.For((size+step-1)/step, parts, func(_, i int) {
+		lo, hi := i*step, min((i+1)*step, size)
+		if n > m {
+			multiplyBF16(m, hi-lo, k, a, b.from(0, lo), c[lo:], ldc, e, lo)
+		} else {
+			multiplyBF16(hi-lo, n, k, a.from(lo, 0), b, c[lo*ldc:], ldc, e, 0)
+		}
+	})
 }
 
-// multiplyBF16 is runBF16 on one goroutine, for a processor that has the
+// multiplyBF16 is GemmBF16 on one goroutine, for a processor that has the
 // instructions; the first column of c is column j0 of C.
 func multiplyBF16(m, n, k int, a, b operand, c []float32, ldc int, e Epilogue, j0 int) {
 	s := scratchesBF16.Get().(*scratchBF16)
@@ -93,14 +92,10 @@ func blockBF16(s *scratchBF16, m, n, pairs, row, step int, c []float32, ldc int,
 			}
 			edge := s.edge[:]
 			if load {
-				for r := range rows {
-					copy(edge[r*bfN:r*bfN+cols], c[(i+r)*ldc+j:])
-				}
+				copyRows(edge, bfN, c[i*ldc+j:], ldc, rows, cols)
 			}
 			tileBF16(cols, pairs, as, row, step, bs, edge, bfN, load)
-			for r := range rows {
-				copy(c[(i+r)*ldc+j:(i+r)*ldc+j+cols], edge[r*bfN:])
-			}
+			copyRows(c[i*ldc+j:], ldc, edge, bfN, rows, cols)
 		}
 	}
 }

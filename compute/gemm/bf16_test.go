@@ -157,7 +157,7 @@ func (p *product) check(t *testing.T) {
 			a, b := view("A", p.transA, p.m, p.k, p.a, p.lda), view("B", p.transB, p.k, p.n, p.b, p.ldb)
 			switch {
 			case workers == 1 || p.k == 0 || !wide():
-				GemmBF16(p.transA, p.transB, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, got, p.ldc)
+				GemmBF16(p.transA, p.transB, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, got, p.ldc, Epilogue{})
 			case hasBF16():
 				parallelBF16(workers, p.m, p.n, p.k, a, b, got, p.ldc, Epilogue{})
 			default:
@@ -240,7 +240,7 @@ func TestGemmBF16IsCloseToGemm(t *testing.T) {
 	p := newProduct(rng, false, true, 50, 70, 300)
 	want := append([]float32(nil), p.c...)
 	Gemm(p.transA, p.transB, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, want, p.ldc, false)
-	GemmBF16(p.transA, p.transB, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, p.c, p.ldc)
+	GemmBF16(p.transA, p.transB, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, p.c, p.ldc, Epilogue{})
 	var diff, size float64
 	for i, v := range want {
 		diff += float64(v-p.c[i]) * float64(v-p.c[i])
@@ -261,7 +261,7 @@ func TestEpilogueInBF16GivesTheBitsOfSeparateCalls(t *testing.T) {
 		bias := matrix(rng, 1, p.n, p.n)
 		onEveryPathBF16(t, func(path string) {
 			want := append([]float32(nil), p.c...)
-			GemmBF16(false, true, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, want, p.ldc)
+			GemmBF16(false, true, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, want, p.ldc, Epilogue{})
 			for i := range p.m {
 				row := want[i*p.ldc : i*p.ldc+p.n]
 				kernel.Add(row, bias)
@@ -270,7 +270,7 @@ func TestEpilogueInBF16GivesTheBitsOfSeparateCalls(t *testing.T) {
 			for _, threads := range []int{1, 3} {
 				parallel.SetThreads(threads)
 				got := append([]float32(nil), p.c...)
-				GemmBF16With(false, true, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, got, p.ldc, Epilogue{Bias: bias, ReLU: true})
+				GemmBF16(false, true, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, got, p.ldc, Epilogue{Bias: bias, ReLU: true})
 				for i := range got {
 					if math.Float32bits(got[i]) != math.Float32bits(want[i]) {
 						t.Fatalf("%s, %d threads, %v: element %d is %v, want %v", path, threads, p, i, got[i], want[i])
@@ -284,7 +284,7 @@ func TestEpilogueInBF16GivesTheBitsOfSeparateCalls(t *testing.T) {
 func TestGemmBF16DoesNotAllocateOnceWarm(t *testing.T) {
 	a, b, c := make([]float32, 64*64), make([]float32, 64*64), make([]float32, 64*64)
 	onEveryPathBF16(t, func(path string) {
-		if n := testing.AllocsPerRun(20, func() { GemmBF16(false, true, 63, 61, 60, a, 64, b, 64, c, 64) }); n > 0 {
+		if n := testing.AllocsPerRun(20, func() { GemmBF16(false, true, 63, 61, 60, a, 64, b, 64, c, 64, Epilogue{}) }); n > 0 {
 			t.Errorf("%s: %v allocations per call, want 0", path, n)
 		}
 	})
@@ -299,7 +299,7 @@ func TestThreadsDoNotChangeTheResultInBF16(t *testing.T) {
 		for _, threads := range []int{1, 2, 3, 64} {
 			parallel.SetThreads(threads)
 			c := append([]float32(nil), p.c...)
-			GemmBF16(false, false, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, c, p.ldc)
+			GemmBF16(false, false, p.m, p.n, p.k, p.a, p.lda, p.b, p.ldb, c, p.ldc, Epilogue{})
 			if want == nil {
 				want = c
 			}
@@ -358,7 +358,7 @@ func BenchmarkGemmBF16(b *testing.B) {
 				x, y, z := matrix(rng, s.m, s.k, s.k), matrix(rng, s.k, s.n, s.n), make([]float32, s.m*s.n)
 				start := cpuSeconds()
 				for b.Loop() {
-					GemmBF16(s.transA, s.transB, s.m, s.n, s.k, x, lda, y, ldb, z, s.n)
+					GemmBF16(s.transA, s.transB, s.m, s.n, s.k, x, lda, y, ldb, z, s.n, Epilogue{})
 				}
 				b.ReportMetric(2*float64(s.m)*float64(s.n)*float64(s.k)*float64(b.N)/(cpuSeconds()-start)/1e9, "GFLOP/cpu-s")
 			})

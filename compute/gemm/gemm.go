@@ -76,6 +76,12 @@ type Epilogue struct {
 	ReLU bool
 }
 
+func (e Epilogue) check(n int) {
+	if e.Bias != nil && len(e.Bias) != n {
+		panic(fmt.Sprintf("gemm: BUG: bias of %d for %d columns", len(e.Bias), n))
+	}
+}
+
 // apply finishes columns j to j+cols of C, which c begins with.
 func (e Epilogue) apply(c []float32, rows, cols, ldc, j int) {
 	if e.Bias == nil && !e.ReLU {
@@ -97,9 +103,7 @@ func (e Epilogue) apply(c []float32, rows, cols, ldc, j int) {
 
 // GemmWith is Gemm without accumulation and with an epilogue.
 func GemmWith(transA, transB bool, m, n, k int, a []float32, lda int, b []float32, ldb int, c []float32, ldc int, e Epilogue) {
-	if e.Bias != nil && len(e.Bias) != n {
-		panic(fmt.Sprintf("gemm: BUG: bias of %d for %d columns", len(e.Bias), n))
-	}
+	e.check(n)
 	run(transA, transB, m, n, k, a, lda, b, ldb, c, ldc, false, e)
 }
 
@@ -233,14 +237,10 @@ func block(s *scratch, m, n, k int, c []float32, ldc int, load bool) {
 			}
 			edge := s.edge[:]
 			if load {
-				for r := range rows {
-					copy(edge[r*tileN:r*tileN+cols], c[(i+r)*ldc+j:])
-				}
+				copyRows(edge, tileN, c[i*ldc+j:], ldc, rows, cols)
 			}
 			tile(rows, cols, k, as, bs, edge, tileN, load)
-			for r := range rows {
-				copy(c[(i+r)*ldc+j:(i+r)*ldc+j+cols], edge[r*tileN:])
-			}
+			copyRows(c[i*ldc+j:], ldc, edge, tileN, rows, cols)
 		}
 	}
 }

@@ -222,7 +222,7 @@ func TestThreadsDoNotChangeTheResult(t *testing.T) {
 				"with an epilogue": func(c []float32) {
 					GemmWith(false, true, m, n, k, a, k, b, k, c, n, Epilogue{Bias: bias, ReLU: true})
 				},
-				"in bf16": func(c []float32) { GemmBF16(false, true, m, n, k, a, k, b, k, c, n) },
+				"in bf16": func(c []float32) { GemmBF16(false, true, m, n, k, a, k, b, k, c, n, Epilogue{}) },
 			} {
 				var want []float32
 				for _, threads := range []int{1, 2, 3, 64} {

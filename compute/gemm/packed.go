@@ -26,19 +26,10 @@ func Pack(n, k int, w []float32) *Packed {
 		return p
 	}
 	const slack = 16 // that packing may write behind a strip
-	r := strips{ld: wideN, step: wideN * k, full: n / wideN, rest: n % wideN, restStride: wideN}
-	r.data = make([]float32, (r.full+1)*r.step+slack)
-	if r.rest > 0 {
-		r.restData = r.data[r.full*r.step:]
-		if r.rest <= wideHalf {
-			r.restStride = wideHalf
-		}
-	}
+	r := places(make([]float32, (n/wideN+1)*wideN*k+slack), n, k)
 	p.strips = r
-	s := scratches.Get().(*scratch)
-	defer scratches.Put(s)
 	for i := range r.count() {
-		s.fill(r, i, p.w, k)
+		r.fill(i, p.w, k)
 	}
 	return p
 }
@@ -56,9 +47,7 @@ func (r strips) from(row int) strips {
 // already, unless k0 is 0. a begins with column k0. The bits are those of one product of all
 // columns. It uses one goroutine.
 func GemmPacked(m, k0 int, a []float32, lda int, w *Packed, c []float32, ldc int, e Epilogue) {
-	if e.Bias != nil && len(e.Bias) != w.n {
-		panic(fmt.Sprintf("gemm: BUG: bias of %d for %d columns", len(e.Bias), w.n))
-	}
+	e.check(w.n)
 	w.multiply(m, k0, w.k, a, lda, c, ldc, e)
 }
 

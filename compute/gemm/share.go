@@ -102,7 +102,7 @@ func (t *team) cut(parts int) {
 	case t.shared:
 		t.step = wideM
 		t.memory = scratches.Get().(*scratch)
-		t.strips = t.memory.places(t.n, t.k)
+		t.strips = places(t.memory.b[:], t.n, t.k)
 		count := t.strips.count()
 		t.strip.Store(0)
 		t.missing.Store(int64(count))
@@ -172,7 +172,7 @@ func (t *team) packB() {
 		if i >= count {
 			break
 		}
-		t.memory.fill(t.strips, i, t.b, t.k)
+		t.strips.fill(i, t.b, t.k)
 		t.missing.Add(-1)
 		t.packed.Done()
 	}

@@ -116,43 +116,43 @@ func (r strips) count() int {
 
 // right returns a [k, n] block of B for m rows of A.
 func (s *scratch) right(x operand, m, n, k int) strips {
-	r := s.places(n, k)
+	r := places(s.b[:], n, k)
 	if x.col == 1 && !x.round && m <= wideDirect {
 		r.data, r.ld, r.step = x.data, x.row, wideN
 		if r.rest > 0 {
-			s.fill(r, r.full, x, k)
+			r.fill(r.full, x, k)
 		}
 		return r
 	}
 	for i := range r.count() {
-		s.fill(r, i, x, k)
+		r.fill(i, x, k)
 	}
 	return r
 }
 
 // places returns where the strips of a [k, n] block of B are when they are packed.
-func (s *scratch) places(n, k int) strips {
-	r := strips{data: s.b[:], ld: wideN, step: wideN * k, full: n / wideN, rest: n % wideN, restStride: wideN}
+func places(memory []float32, n, k int) strips {
+	r := strips{data: memory, ld: wideN, step: wideN * k, full: n / wideN, rest: n % wideN, restStride: wideN}
 	if r.rest <= wideHalf {
 		r.restStride = wideHalf
 	}
 	if r.rest > 0 {
-		r.restData = s.b[r.full*r.step:]
+		r.restData = memory[r.full*r.step:]
 	}
 	return r
 }
 
 // fill packs strip i of a block of B of k rows into its place.
-func (s *scratch) fill(r strips, i int, x operand, k int) {
+func (r strips) fill(i int, x operand, k int) {
 	if i == r.full {
-		s.strip(r.restData, x.from(0, i*wideN), r.rest, r.restStride, k)
+		packStrip(r.restData, x.from(0, i*wideN), r.rest, r.restStride, k)
 		return
 	}
-	s.strip(r.data[i*r.step:], x.from(0, i*wideN), wideN, wideN, k)
+	packStrip(r.data[i*r.step:], x.from(0, i*wideN), wideN, wideN, k)
 }
 
-// strip packs n columns of B into a strip of width columns.
-func (s *scratch) strip(dst []float32, x operand, n, width, k int) {
+// packStrip packs n columns of B into a strip of width columns.
+func packStrip(dst []float32, x operand, n, width, k int) {
 	if x.col == 1 {
 		copyColumns(&dst[0], width, &x.data[0], x.row, k, 1<<n-1)
 	} else {

@@ -96,15 +96,15 @@ func (a *SelfAttention) Forward(p [][]float32, x []float32, n int, train bool, s
 	rows := n * a.Fields
 	check("input of the attention layer", len(x), rows*a.In)
 	a.n, a.x, a.train = n, x, train
-	a.q, a.k, a.v = grow(a.q, rows*a.Out), grow(a.k, rows*a.Out), grow(a.v, rows*a.Out)
-	a.weight, a.y = grow(a.weight, rows*a.Heads*a.Fields), grow(a.y, rows*a.Out)
+	a.q, a.k, a.v = Grow(a.q, rows*a.Out), Grow(a.k, rows*a.Out), Grow(a.v, rows*a.Out)
+	a.weight, a.y = Grow(a.weight, rows*a.Heads*a.Fields), Grow(a.y, rows*a.Out)
 	a.dropout = Dropout{Rate: a.Rate, stream: random.Stream(stream, random.Dropout, 0, 0, 0)}
 	if a.Norm {
 		a.norm.Width = a.Out
 		a.norm.reset(rows)
 	}
 	if a.Peri {
-		a.before.Width, a.normed = a.In, grow(a.normed, len(x))
+		a.before.Width, a.normed = a.In, Grow(a.normed, len(x))
 		a.before.reset(rows)
 	}
 	a.inPieces(p, nil, nil, nil)
@@ -160,7 +160,7 @@ func (a *SelfAttention) forward(p [][]float32, lo, hi int, s *attentionScratch) 
 	if a.Scale {
 		kernel.Scale(a.scale(), weight)
 	}
-	softmaxRows(weight, a.Fields)
+	kernel.SoftmaxRows(weight, a.Fields)
 	a.mix(n, y, a.drop(s, weight, lo), v, false)
 	if a.Peri {
 		a.norm.forward(first, y, y, p[at], p[at+1])
@@ -190,7 +190,7 @@ func (a *SelfAttention) drop(s *attentionScratch, weight []float32, lo int) []fl
 	if !a.drops() {
 		return weight
 	}
-	s.masked = grow(s.masked, len(weight))
+	s.masked = Grow(s.masked, len(weight))
 	a.dropout.apply(s.masked, weight, lo*a.Fields*a.Heads*a.Fields)
 	return s.masked
 }
@@ -248,7 +248,7 @@ func (a *SelfAttention) Backward(p, dp [][]float32, dx, dy []float32) {
 	}
 	switch {
 	case a.Peri:
-		a.dMixed, a.dNormed = grow(a.dMixed, len(dy)), grow(a.dNormed, len(dx))
+		a.dMixed, a.dNormed = Grow(a.dMixed, len(dy)), Grow(a.dNormed, len(dx))
 		clear(a.dNormed)
 		a.norm.add(a.dMixed, dp[at], dp[at+1], dy, p[at])
 	case a.Norm:
@@ -313,16 +313,16 @@ func (a *SelfAttention) tensors() int {
 // of their mixture.
 func (a *SelfAttention) backwardWeights(dy []float32, lo, hi int, s *attentionScratch) {
 	n, size := hi-lo, len(dy)
-	s.dq, s.dk, s.dv = grow(s.dq, size), grow(s.dk, size), grow(s.dv, size)
+	s.dq, s.dk, s.dv = Grow(s.dq, size), Grow(s.dk, size), Grow(s.dv, size)
 	q, k, v := a.rows(a.q, a.Out, lo, hi), a.rows(a.k, a.Out, lo, hi), a.rows(a.v, a.Out, lo, hi)
 	weight := a.rows(a.weight, a.Heads*a.Fields, lo, hi)
 	a.mix(n, s.dv, a.drop(s, weight, lo), dy, true)
-	s.dWeight = grow(s.dWeight, len(weight))
+	s.dWeight = Grow(s.dWeight, len(weight))
 	a.scores(n, s.dWeight, dy, v)
 	if a.drops() {
 		a.dropout.apply(s.dWeight, s.dWeight, lo*a.Fields*a.Heads*a.Fields)
 	}
-	softmaxRowsGrad(s.dWeight, weight, a.Fields)
+	kernel.SoftmaxRowsGrad(s.dWeight, weight, a.Fields)
 	if a.Scale {
 		kernel.Scale(a.scale(), s.dWeight)
 	}

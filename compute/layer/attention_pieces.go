@@ -1,9 +1,6 @@
 package layer
 
 import (
-	"sync"
-	"sync/atomic"
-
 	"github.com/fathom-train/fathom/compute/parallel"
 )
 
@@ -50,20 +47,13 @@ func (a *SelfAttention) onWorkers(p, dp [][]float32, dx, dy []float32, size, wor
 		ended[i] = make(chan struct{})
 	}
 	close(ended[0])
-	var next atomic.Int64
-	var wg sync.WaitGroup
-	for w := range workers {
-		wg.Go(func() {
-			for i := int(next.Add(1)) - 1; i < pieces; i = int(next.Add(1)) - 1 {
-				lo, hi := i*size, min(i*size+size, a.n)
-				if dp == nil {
-					a.forward(p, lo, hi, &a.scratch[w])
-				} else {
-					a.backward(p, dp, dx, dy, lo, hi, &a.scratch[w], ended[i])
-				}
-				close(ended[i+1])
-			}
-		})
-	}
-	wg.Wait()
+	parallel.For(pieces, workers, func(w, i int) {
+		lo, hi := i*size, min(i*size+size, a.n)
+		if dp == nil {
+			a.forward(p, lo, hi, &a.scratch[w])
+		} else {
+			a.backward(p, dp, dx, dy, lo, hi, &a.scratch[w], ended[i])
+		}
+		close(ended[i+1])
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
 )
@@ -145,7 +146,7 @@ func TestLayerNormMatchesReference(t *testing.T) {
 
 func TestSoftmaxBearsLargeScores(t *testing.T) {
 	x := []float32{1e30, -1e30, 1e30, 3, 3, 3}
-	softmaxRows(x, 3)
+	kernel.SoftmaxRows(x, 3)
 	equalBits(t, "softmax", x, []float32{0.5, 0, 0.5, 1.0 / 3, 1.0 / 3, 1.0 / 3})
 }
 

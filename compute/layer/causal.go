@@ -35,7 +35,7 @@ func (l *CausalAttention) Forward(y, q, k, v []float32, spans Spans) {
 		lo, hi := spans.Of(i)
 		size += l.Heads * (hi - lo) * (hi - lo)
 	}
-	l.spans, l.q, l.k, l.v, l.a = spans, q, k, v, grow(l.a, size)
+	l.spans, l.q, l.k, l.v, l.a = spans, q, k, v, Grow(l.a, size)
 	l.each(func(n, at int, a []float32) {
 		gemm.Gemm(false, true, n, n, d, q[at:], m, k[at:], m, a, n, false)
 		kernel.Scale(headScale(m, l.Heads), a)
@@ -62,10 +62,10 @@ func (l *CausalAttention) Graph(g *onnx.Graph, q, k, v onnx.Value, events int) o
 func (l *CausalAttention) Backward(dq, dk, dv, dy []float32) {
 	m, d := l.Width, l.Width/l.Heads
 	l.each(func(n, at int, a []float32) {
-		l.da = grow(l.da, n*n)
+		l.da = Grow(l.da, n*n)
 		gemm.Gemm(true, false, n, d, n, a, n, dy[at:], m, dv[at:], m, false)
 		gemm.Gemm(false, true, n, n, d, dy[at:], m, l.v[at:], m, l.da, n, false)
-		softmaxRowsGrad(l.da, a, n)
+		kernel.SoftmaxRowsGrad(l.da, a, n)
 		kernel.Scale(headScale(m, l.Heads), l.da)
 		gemm.Gemm(false, false, n, d, n, l.da, n, l.k[at:], m, dq[at:], m, false)
 		gemm.Gemm(true, false, n, d, n, l.da, n, l.q[at:], m, dk[at:], m, false)

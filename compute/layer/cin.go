@@ -71,9 +71,9 @@ func (c *CIN) Forward(p [][]float32, x []float32, n int) []float32 {
 	}
 	c.n = n
 	for k := range c.h {
-		c.h[k] = grow(c.h[k], n*c.Dim*c.maps(k))
+		c.h[k] = Grow(c.h[k], n*c.Dim*c.maps(k))
 	}
-	c.y = grow(c.y, n*c.Width())
+	c.y = Grow(c.y, n*c.Width())
 	swapInner(c.h[0], x, n, c.Fields, c.Dim)
 	at := 0
 	for k, units := range c.Units {
@@ -115,7 +115,7 @@ func (c *CIN) block(k, lo int) (from, rows int) {
 // products returns the outer products of x and h[k], [rows, Fields*maps].
 func (c *CIN) products(k, lo, rows int) []float32 {
 	maps := c.maps(k)
-	c.outer = grow(c.outer, rows*c.Fields*maps)
+	c.outer = Grow(c.outer, rows*c.Fields*maps)
 	at := 0
 	for r := lo; r < lo+rows; r++ {
 		h := c.h[k][r*maps : (r+1)*maps]
@@ -147,10 +147,10 @@ func (c *CIN) Backward(p, dp [][]float32, dx, dy []float32) {
 	for _, d := range dp[:2*len(c.Units)] {
 		clear(d)
 	}
-	c.dx = grow(c.dx, len(c.h[0]))
+	c.dx = Grow(c.dx, len(c.h[0]))
 	clear(c.dx)
 	for k := range c.dh {
-		c.dh[k] = grow(c.dh[k], len(c.h[k]))
+		c.dh[k] = Grow(c.dh[k], len(c.h[k]))
 		clear(c.dh[k])
 	}
 	at := width
@@ -175,7 +175,7 @@ func (c *CIN) Backward(p, dp [][]float32, dx, dy []float32) {
 func (c *CIN) backwardBlock(k, lo, rows int, w, dw, g []float32) {
 	maps, units := c.maps(k), c.Units[k]
 	in := c.Fields * maps
-	c.dz = grow(c.dz, rows*in)
+	c.dz = Grow(c.dz, rows*in)
 	gemm.Gemm(true, false, units, in, rows, g, units, c.products(k, lo, rows), in, dw, in, true)
 	gemm.Gemm(false, false, rows, in, units, g, units, w, in, c.dz, in, false)
 	at := 0

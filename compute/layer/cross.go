@@ -46,7 +46,7 @@ func (c *CrossNet) Forward(p [][]float32, x []float32, n int) []float32 {
 	c.n, c.x[0] = n, x
 	for l := range c.Layers {
 		w, b, in := p[2*l], p[2*l+1], c.x[l]
-		c.dot[l], c.x[l+1] = grow(c.dot[l], n), grow(c.x[l+1], n*c.Width)
+		c.dot[l], c.x[l+1] = Grow(c.dot[l], n), Grow(c.x[l+1], n*c.Width)
 		out := c.x[l+1]
 		if n == 0 {
 			continue
@@ -77,7 +77,7 @@ func (c *CrossNet) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value
 func (c *CrossNet) Backward(p, dp [][]float32, dx, dy []float32) {
 	check("gradient of the cross network", len(dy), c.n*c.Width)
 	check("input gradient of the cross network", len(dx), c.n*c.Width)
-	c.dDot = grow(c.dDot, c.n)
+	c.dDot = Grow(c.dDot, c.n)
 	clear(dx)
 	for l := c.Layers - 1; l >= 0; l-- {
 		w, dw, db := p[2*l], dp[2*l], dp[2*l+1]
@@ -149,7 +149,7 @@ func (c *CrossNetV2) Forward(p [][]float32, x []float32, n int) []float32 {
 	c.prepare()
 	c.n, c.x[0] = n, x
 	for l := range c.linear {
-		c.z[l], c.x[l+1] = grow(c.z[l], n*c.Width), grow(c.x[l+1], n*c.Width)
+		c.z[l], c.x[l+1] = Grow(c.z[l], n*c.Width), Grow(c.x[l+1], n*c.Width)
 		c.linear[l].Forward(c.z[l], c.x[l], p[2*l], p[2*l+1], n)
 		for lo := 0; lo < len(x); lo += crossPiece {
 			hi := min(lo+crossPiece, len(x))
@@ -175,7 +175,7 @@ func (c *CrossNetV2) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Val
 func (c *CrossNetV2) Backward(p, dp [][]float32, dx, dy []float32) {
 	check("gradient of the cross network", len(dy), c.n*c.Width)
 	check("input gradient of the cross network", len(dx), c.n*c.Width)
-	c.dz, c.dIn = grow(c.dz, len(dy)), grow(c.dIn, len(dy))
+	c.dz, c.dIn = Grow(c.dz, len(dy)), Grow(c.dIn, len(dy))
 	for l := c.Layers - 1; l >= 0; l-- {
 		last := l == c.Layers-1
 		for lo := 0; lo < len(dy); lo += crossPiece {

@@ -62,7 +62,7 @@ func (c *CrossMix) Forward(p [][]float32, x []float32, n int) []float32 {
 	}
 	c.n, c.x[0] = n, x
 	for l := range c.Layers {
-		c.x[l+1] = grow(c.x[l+1], n*c.Width)
+		c.x[l+1] = Grow(c.x[l+1], n*c.Width)
 		if n > 0 {
 			c.forward(&c.layers[l], p[4*l:], p[4*c.Layers], c.x[l+1], c.x[l])
 		}
@@ -73,18 +73,18 @@ func (c *CrossMix) Forward(p [][]float32, x []float32, n int) []float32 {
 // forward computes out [n, Width] of one layer from in [n, Width].
 func (c *CrossMix) forward(k *mixCache, p [][]float32, gate, out, in []float32) {
 	n, w, r, all := c.n, c.Width, c.Rank, c.Experts*c.Rank
-	k.gate, k.low, k.mid = grow(k.gate, n*c.Experts), grow(k.low, n*all), grow(k.mid, n*all)
-	k.up, k.sum = grow(k.up, n*all), grow(k.sum, n*w)
+	k.gate, k.low, k.mid = Grow(k.gate, n*c.Experts), Grow(k.low, n*all), Grow(k.mid, n*all)
+	k.up, k.sum = Grow(k.up, n*all), Grow(k.sum, n*w)
 	gemm.Gemm(false, true, n, c.Experts, w, in, w, gate, w, k.gate, c.Experts, false)
-	softmaxRows(k.gate, c.Experts)
+	kernel.SoftmaxRows(k.gate, c.Experts)
 	for e := range c.Experts {
 		gemm.Gemm(false, false, n, r, w, in, w, p[1][e*w*r:], r, k.low[e*r:], all, false)
 	}
-	tanhSlice(k.low, k.low)
+	kernel.TanhSlice(k.low, k.low)
 	for e := range c.Experts {
 		gemm.Gemm(false, true, n, r, r, k.low[e*r:], all, p[2][e*r*r:], r, k.mid[e*r:], all, false)
 	}
-	tanhSlice(k.mid, k.mid)
+	kernel.TanhSlice(k.mid, k.mid)
 	c.weigh(k.up, k.mid, k.gate)
 	for e := range c.Experts {
 		gemm.Gemm(false, true, n, w, r, k.up[e*r:], all, p[0][e*w*r:], r, k.sum, w, e > 0)
@@ -144,8 +144,8 @@ func (c *CrossMix) backward(l int, p, dp [][]float32, dx, dy []float32) {
 	gate, dGate := p[4*c.Layers], dp[4*c.Layers]
 	p, dp = p[4*l:], dp[4*l:]
 	n, w, r, all := c.n, c.Width, c.Rank, c.Experts*c.Rank
-	c.dUp, c.dHidden, c.dLow = grow(c.dUp, n*w), grow(c.dHidden, n*all), grow(c.dLow, n*all)
-	c.dGate = grow(c.dGate, n*c.Experts)
+	c.dUp, c.dHidden, c.dLow = Grow(c.dUp, n*w), Grow(c.dHidden, n*all), Grow(c.dLow, n*all)
+	c.dGate = Grow(c.dGate, n*c.Experts)
 	kernel.Mul(c.dUp, dy, k.sum)
 	kernel.Add(dx, c.dUp)
 	kernel.Mul(c.dUp, dy, c.x[0]) // the gradient of sum
@@ -165,7 +165,7 @@ func (c *CrossMix) backward(l int, p, dp [][]float32, dx, dy []float32) {
 		gemm.Gemm(false, false, n, r, r, c.dHidden[e*r:], all, p[2][e*r*r:], r, c.dLow[e*r:], all, false)
 	}
 	tanhGrad(c.dLow, k.low)
-	softmaxRowsGrad(c.dGate, k.gate, c.Experts)
+	kernel.SoftmaxRowsGrad(c.dGate, k.gate, c.Experts)
 	gemm.Gemm(true, false, c.Experts, w, n, c.dGate, c.Experts, in, w, dGate, w, l < c.Layers-1)
 	gemm.Gemm(false, false, n, w, c.Experts, c.dGate, c.Experts, gate, w, dy, w, true)
 	for e := range c.Experts {

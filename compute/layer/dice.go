@@ -41,7 +41,7 @@ func (d *Dice) Forward(p [][]float32, s []float32, train bool) []float32 {
 	} else {
 		d.norm.observe(s, d.ones, d.zeros, n)
 	}
-	d.s, d.open, d.factor, d.y, d.rest = s, grow(d.open, len(s)), grow(d.factor, len(s)), grow(d.y, len(s)), append(d.rest[:0], d.ones...)
+	d.s, d.open, d.factor, d.y, d.rest = s, Grow(d.open, len(s)), Grow(d.factor, len(s)), Grow(d.y, len(s)), append(d.rest[:0], d.ones...)
 	kernel.Axpy(-1, p[0], d.rest)
 	blend := kernel.Norm{Mean: d.zeros, Inverse: d.ones, Gamma: d.rest, Beta: p[0]}
 	for lo, step := 0, rowsAtOnce(d.Width); lo < len(s); lo += step {
@@ -69,7 +69,7 @@ func (d *Dice) Backward(dp [][]float32, dy []float32, share float32) {
 	for lo, step := 0, rowsAtOnce(d.Width); lo < len(dy); lo += step {
 		hi := min(lo+step, len(dy))
 		part, open := dNormed[lo:hi], d.open[lo:hi]
-		d.t = grow(d.t, hi-lo)
+		d.t = Grow(d.t, hi-lo)
 		kernel.Mul(part, dy[lo:hi], d.s[lo:hi])
 		kernel.Mul(d.t, part, open)
 		kernel.Axpy(-1, d.t, part)

@@ -20,9 +20,9 @@ package layer
 
 import "fmt"
 
-// grow returns a slice of length n that reuses buf's memory where it can.
+// Grow returns a slice of length n that reuses buf's memory where it can.
 // Contents are undefined.
-func grow(buf []float32, n int) []float32 {
+func Grow(buf []float32, n int) []float32 {
 	if cap(buf) < n {
 		return make([]float32, n, n+min(n/4, cap(buf))) // the number of events differs from lane to lane
 	}

@@ -34,7 +34,7 @@ func (f *Fusion) Forward(p [][]float32, out, x, y []float32) {
 	n := len(out)
 	f.n, f.x, f.y = n, x, y
 	f.u.In, f.u.Out, f.v.In, f.v.Out = f.X, 1, f.Y, 1
-	f.product, f.part = grow(f.product, n*f.Y), grow(f.part, n)
+	f.product, f.part = Grow(f.product, n*f.Y), Grow(f.part, n)
 	f.u.Forward(out, x, p[0], p[1], n)
 	f.v.Forward(f.part, y, p[2], p[3], n)
 	if n == 0 {
@@ -69,7 +69,7 @@ func (f *Fusion) Backward(p, dp [][]float32, dx, dy, dOut []float32) {
 		clear(dp[4])
 		return
 	}
-	f.dProduct = grow(f.dProduct, n*f.Y)
+	f.dProduct = Grow(f.dProduct, n*f.Y)
 	copy(f.dProduct, f.y)
 	for i, g := range dOut {
 		kernel.Axpy(g, f.product[i*f.Y:(i+1)*f.Y], dy[i*f.Y:(i+1)*f.Y])

@@ -33,7 +33,7 @@ func (g *Gate) Params(prefix string) []Param { return g.mlp.Params(prefix) }
 func (g *Gate) Forward(p [][]float32, x, context []float32, n int, train bool) []float32 {
 	check("input of the gate", len(x), n*g.width)
 	g.x, g.n, g.rows = x, n, len(context)/g.context
-	g.gate, g.y = grow(g.gate, g.rows*g.width), grow(g.y, n*g.width)
+	g.gate, g.y = Grow(g.gate, g.rows*g.width), Grow(g.y, n*g.width)
 	g.mlp.Forward(p, g.gate, context, g.rows, train, 0)
 	kernel.SigmoidSlice(g.gate, g.gate)
 	for i := range n {
@@ -63,7 +63,7 @@ func (g *Gate) of(rows []float32, i int) []float32 {
 func (g *Gate) Backward(p, dp [][]float32, dx, dContext, dy []float32) {
 	check("gradient of the gate", len(dy), g.n*g.width)
 	check("input gradient of the gate", len(dx), g.n*g.width)
-	g.dGate, g.row = grow(g.dGate, len(g.gate)), grow(g.row, g.width)
+	g.dGate, g.row = Grow(g.dGate, len(g.gate)), Grow(g.row, g.width)
 	clear(g.dGate)
 	for i := range g.n {
 		at := i * g.width

@@ -190,32 +190,20 @@ func TestFMMatchesAllPairs(t *testing.T) {
 func TestSumMatchesReference(t *testing.T) {
 	const n, width = 4, 37
 	s := Sum{Width: width}
-	x, b, dy := values(1, n*width), []float32{0.5}, values(2, n)
-	y, dx, db := make([]float32, n), make([]float32, n*width), []float32{9}
-	s.Forward(y, x, b)
-	s.Backward(dx, db, dy)
-	x64, b64 := wide(x), wide(b)
+	x, dy := values(1, n*width), values(2, n)
+	y, dx := make([]float32, n), make([]float32, n*width)
+	s.Forward(y, x)
+	s.Backward(dx, dy)
+	x64 := wide(x)
 	forward := func() []float64 {
 		want := make([]float64, n)
 		for i, v := range x64 {
 			want[i/width] += v
 		}
-		for i := range want {
-			want[i] += b64[0]
-		}
 		return want
 	}
 	near(t, "y", y, forward())
 	near(t, "dx", dx, numeric(func() float64 { return dot(dy, forward()) }, x64))
-	near(t, "db", db, numeric(func() float64 { return dot(dy, forward()) }, b64))
-
-	without := make([]float32, n)
-	s.Forward(without, x, nil)
-	for i := range without {
-		without[i] += 0.5
-	}
-	equalBits(t, "y without bias, plus bias", without, y)
-	s.Backward(dx, nil, dy)
 }
 
 func TestBCEMatchesReference(t *testing.T) {
@@ -249,7 +237,7 @@ func TestBCEMatchesReference(t *testing.T) {
 
 func TestLayersRefuseWrongShapes(t *testing.T) {
 	two, three := make([]float32, 2), make([]float32, 3)
-	panics(t, "sum", func() { (&Sum{Width: 2}).Forward(two, three, nil) })
+	panics(t, "sum", func() { (&Sum{Width: 2}).Forward(two, three) })
 	panics(t, "labels", func() { WeightedBCE(two, three, nil, nil, 1) })
 	panics(t, "weight", func() { (&Linear{In: 1, Out: 1}).Forward(two, two, two, two[:1], 2) })
 	panics(t, "gather", func() { Gather(two, 1, 2, 1, three, 1, 0, nil, []int32{0, 0}, nil) })

@@ -34,7 +34,7 @@ func (l *LayerNorm) Forward(y, x, gamma, beta []float32, n int) {
 
 // reset makes room for a batch of n rows.
 func (l *LayerNorm) reset(n int) {
-	l.xhat, l.inverse = grow(l.xhat, n*l.Width), grow(l.inverse, n)
+	l.xhat, l.inverse = Grow(l.xhat, n*l.Width), Grow(l.inverse, n)
 }
 
 // forward computes some rows of a batch; the first one has the given number.

@@ -34,9 +34,6 @@ func (m *MLP) OnlyInputs(used []bool) {
 	}
 }
 
-// OnlyInputs is that of MLP.
-func (t *Tower) OnlyInputs(used []bool) { t.mlp.OnlyInputs(used) }
-
 // cut returns the used columns of src [rows, whole], in the memory of dst.
 func (r *narrowed) cut(dst, src []float32) []float32 {
 	dst = dst[:0]
@@ -71,7 +68,7 @@ func (r *narrowed) forward(y, x, w, b []float32, n, same int, relu bool) {
 }
 
 func (r *narrowed) backward(dx, dw, dy []float32) {
-	r.dx, r.dw = grow(r.dx, len(r.x)), grow(r.dw, len(r.w))
+	r.dx, r.dw = Grow(r.dx, len(r.x)), Grow(r.dw, len(r.w))
 	r.inner.backward(r.dx, r.dw, dy, r.w)
 	r.spread(dw, r.dw)
 	r.spread(dx, r.dx)

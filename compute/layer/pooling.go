@@ -52,7 +52,7 @@ func (l *AttentionPool) Forward(p [][]float32, x []float32, n int, train bool, s
 	check("input of the pooling", len(x), n*l.Fields*l.Dim)
 	pairs := l.Pairs()
 	l.n, l.x, l.train = n, x, train
-	l.weight, l.y = grow(l.weight, n*pairs), grow(l.y, n*l.Dim)
+	l.weight, l.y = Grow(l.weight, n*pairs), Grow(l.y, n*l.Dim)
 	if pairs == 0 {
 		clear(l.y)
 		return l.y
@@ -62,10 +62,10 @@ func (l *AttentionPool) Forward(p [][]float32, x []float32, n int, train bool, s
 		scores := l.weight[lo*pairs : (lo+count)*pairs]
 		gemm.Gemm(false, true, count*pairs, 1, l.Width, l.hidden, l.Width, p[2], l.Width, scores, 1, false)
 	}
-	softmaxRows(l.weight, pairs)
+	kernel.SoftmaxRows(l.weight, pairs)
 	l.use = l.weight
 	if train && l.WeightRate > 0 {
-		l.masked = grow(l.masked, len(l.weight))
+		l.masked = Grow(l.masked, len(l.weight))
 		l.use, l.dropWeight.Rate = l.masked, l.WeightRate
 		l.dropWeight.Forward(l.use, l.weight, random.Stream(stream, random.Dropout, 0, 0, 0))
 	}
@@ -104,7 +104,7 @@ func (l *AttentionPool) block(lo int) (from, count int) {
 // multiply sets l.products to the products of the block's pairs.
 func (l *AttentionPool) multiply(lo, count int) {
 	width := l.Fields * l.Dim
-	l.products = grow(l.products, count*l.Pairs()*l.Dim)
+	l.products = Grow(l.products, count*l.Pairs()*l.Dim)
 	at := 0
 	for i := lo; i < lo+count; i++ {
 		row := l.x[i*width : (i+1)*width]
@@ -121,7 +121,7 @@ func (l *AttentionPool) multiply(lo, count int) {
 func (l *AttentionPool) hide(p [][]float32, lo, count int) {
 	l.multiply(lo, count)
 	rows := count * l.Pairs()
-	l.hidden = grow(l.hidden, rows*l.Width)
+	l.hidden = Grow(l.hidden, rows*l.Width)
 	gemm.Gemm(false, true, rows, l.Width, l.Dim, l.products, l.Dim, p[0], l.Dim, l.hidden, l.Width, false)
 	kernel.AddBias(l.hidden, rows, l.Width, p[1])
 	kernel.ReLU(l.hidden, l.hidden)
@@ -143,7 +143,7 @@ func (l *AttentionPool) Backward(p, dp [][]float32, dx, dy []float32) {
 	if l.train && l.PoolRate > 0 {
 		l.dropPool.Backward(dy, dy)
 	}
-	l.dWeight = grow(l.dWeight, len(l.weight))
+	l.dWeight = Grow(l.dWeight, len(l.weight))
 	for lo, count := l.block(0); count > 0; lo, count = l.block(lo + count) {
 		l.multiply(lo, count)
 		for i := range count {
@@ -153,7 +153,7 @@ func (l *AttentionPool) Backward(p, dp [][]float32, dx, dy []float32) {
 	if l.train && l.WeightRate > 0 {
 		l.dropWeight.Backward(l.dWeight, l.dWeight)
 	}
-	softmaxRowsGrad(l.dWeight, l.weight, pairs)
+	kernel.SoftmaxRowsGrad(l.dWeight, l.weight, pairs)
 	for lo, count := l.block(0); count > 0; lo, count = l.block(lo + count) {
 		l.backwardBlock(lo, count, p, dp, dx, dy)
 	}
@@ -165,7 +165,7 @@ func (l *AttentionPool) backwardBlock(lo, count int, p, dp [][]float32, dx, dy [
 	pairs := l.Pairs()
 	rows, dScore := count*pairs, l.dWeight[lo*pairs:(lo+count)*pairs]
 	l.hide(p, lo, count)
-	l.dHid, l.dProducts = grow(l.dHid, rows*l.Width), grow(l.dProducts, rows*l.Dim)
+	l.dHid, l.dProducts = Grow(l.dHid, rows*l.Width), Grow(l.dProducts, rows*l.Dim)
 	gemm.Gemm(true, false, 1, l.Width, rows, dScore, 1, l.hidden, l.Width, dp[2], l.Width, true)
 	gemm.Gemm(false, false, rows, l.Width, 1, dScore, 1, p[2], l.Width, l.dHid, l.Width, false)
 	kernel.ReLUGrad(l.dHid, l.dHid, l.hidden)

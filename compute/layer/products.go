@@ -97,7 +97,7 @@ func (l *BiInteraction) Forward(y, x []float32, n int) {
 	width := l.Fields * l.Dim
 	check("input of the interaction", len(x), n*width)
 	check("output of the interaction", len(y), n*l.Dim)
-	l.x, l.sum = x, grow(l.sum, n*l.Dim)
+	l.x, l.sum = x, Grow(l.sum, n*l.Dim)
 	for i := range n {
 		row := x[i*width : (i+1)*width]
 		for j := range l.Dim {

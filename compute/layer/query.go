@@ -61,7 +61,7 @@ func (l *QueryAttention) weightGrad(dw, narrow, wide []float32) {
 func (l *QueryAttention) Forward(p [][]float32, y, x, q, token []float32, spans Spans) {
 	m, own := l.Width, min(len(token), 1)
 	l.spans, l.x, l.q, l.token, l.a = spans, x, q, token, l.a[:0]
-	l.probe, l.mixed = grow(l.probe, len(q)*l.Heads), grow(l.mixed, len(q)*l.Heads)
+	l.probe, l.mixed = Grow(l.probe, len(q)*l.Heads), Grow(l.mixed, len(q)*l.Heads)
 	l.widen(l.probe, q, p[0])
 	kernel.Scale(headScale(m, l.Heads), l.probe)
 	clear(l.mixed)
@@ -102,7 +102,7 @@ func attentionGraph(g *onnx.Graph, q, k, v, mask onnx.Value, queries, keys, widt
 // Backward overwrites dp, dx, dq and dToken, given dy.
 func (l *QueryAttention) Backward(p, dp [][]float32, dx, dq, dToken, dy []float32) {
 	m, own := l.Width, min(len(l.token), 1)
-	l.gradient = grow(l.gradient, len(l.mixed))
+	l.gradient = Grow(l.gradient, len(l.mixed))
 	l.weightGrad(dp[1], dy, l.mixed)
 	l.widen(l.gradient, dy, p[1])
 	clear(dx)
@@ -112,7 +112,7 @@ func (l *QueryAttention) Backward(p, dp [][]float32, dx, dq, dToken, dy []float3
 		lo, hi := l.spans.Of(i)
 		n := hi - lo
 		a, probe, g := rest[:n+own], l.probe[at*m:][:m], l.gradient[at*m:][:m]
-		rest, l.da = rest[len(a):], grow(l.da, len(a))
+		rest, l.da = rest[len(a):], Grow(l.da, len(a))
 		Dots(l.da[:n], g, l.x[lo*m:])
 		Dots(l.da[n:], g, l.token[own*i*m:])
 		SoftmaxGrad(l.da, a)

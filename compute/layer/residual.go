@@ -129,7 +129,7 @@ func (r *Residual) Params(prefix string) []Param {
 // block i of a training pass drops by a stream of its own.
 func (r *Residual) Forward(p [][]float32, x []float32, n int, train bool, stream uint64) []float32 {
 	r.n, r.train = n, train
-	r.y, r.f = grow(r.y, n*r.shape.Width), grow(r.f, n*r.shape.Width)
+	r.y, r.f = Grow(r.y, n*r.shape.Width), Grow(r.f, n*r.shape.Width)
 	r.lift.Forward(r.y, x, p[0], p[1], n)
 	if r.shape.Peri {
 		r.entry.Forward(r.y, r.y, p[2], p[3], n)
@@ -178,7 +178,7 @@ func (b *residualBlock) graph(g *onnx.Graph, p []onnx.Value, z onnx.Value, peri 
 
 // forward computes f [n, Width] from z [n, Width].
 func (b *residualBlock) forward(f, z []float32, p [][]float32, n int, train, peri bool) {
-	b.normed, b.hidden = grow(b.normed, len(z)), grow(b.hidden, n*b.up.Out)
+	b.normed, b.hidden = Grow(b.normed, len(z)), Grow(b.hidden, n*b.up.Out)
 	b.before.Forward(b.normed, z, p[0], p[1], n)
 	b.up.forward(b.hidden, b.normed, p[2], p[3], n, true)
 	if train && b.dropout.Rate > 0 {
@@ -200,7 +200,7 @@ func (r *Residual) Backward(p, dp [][]float32, dx, dy []float32, _ float32) {
 	check("gradient of the tower", len(dy), r.n*r.shape.Width)
 	at := r.atBlock(len(r.blocks))
 	r.exit.Backward(dy, dp[at], dp[at+1], dy, p[at])
-	r.df = grow(r.df, len(dy))
+	r.df = Grow(r.df, len(dy))
 	sum := dy // of the gradients by way of the blocks and past them
 	if r.shape.Parallel {
 		r.sum = append(r.sum[:0], dy...)
@@ -222,7 +222,7 @@ func (b *residualBlock) backward(dz, df []float32, p, dp [][]float32, peri bool)
 		b.after.Backward(dz, dp[6], dp[7], df, p[6])
 		df = dz
 	}
-	b.gradient = grow(b.gradient, len(b.hidden))
+	b.gradient = Grow(b.gradient, len(b.hidden))
 	b.down.Backward(b.gradient, dp[4], dp[5], df, p[4])
 	kernel.ActivationGrad(b.gradient, b.gradient, b.hidden, b.dropout.keep())
 	b.up.Backward(dz, dp[2], dp[3], b.gradient, p[2])

@@ -47,7 +47,7 @@ func NewRouted(in int, hidden []int, dropout float32, batchNorm bool) *Routed {
 	for _, width := range hidden {
 		units := NewTower(in, []int{width}, dropout, batchNorm)
 		r.layers = append(r.layers, routedLayer{units: units, router: Linear{In: in, Out: RoutedGroups}, at: at})
-		in, at = width, at+ofLinear+units.mlp.perHidden
+		in, at = width, at+ofLinear+units.MLP.perHidden
 	}
 	return r
 }
@@ -98,7 +98,7 @@ func (r *Routed) Forward(p [][]float32, x []float32, n int, train bool, stream u
 
 // route sets the gates. Groups with equal scores are used alike.
 func (l *routedLayer) route(p [][]float32, x []float32, n int) {
-	l.gates = grow(l.gates, n*RoutedGroups)
+	l.gates = Grow(l.gates, n*RoutedGroups)
 	l.router.Forward(l.gates, x, p[0], p[1], n)
 	for i := range n {
 		// Closing a group takes none of the best from those that the next ones are compared with.
@@ -115,7 +115,7 @@ func (l *routedLayer) route(p [][]float32, x []float32, n int) {
 			}
 		}
 	}
-	softmaxRows(l.gates, RoutedGroups)
+	kernel.SoftmaxRows(l.gates, RoutedGroups)
 }
 
 // group returns the units of v [n, width] that belong to a gate, by its place among those of all samples.
@@ -128,13 +128,13 @@ func (l *routedLayer) group(v []float32, gate int) []float32 {
 func (r *Routed) Backward(p, dp [][]float32, dx, dy []float32, share float32) {
 	for i := len(r.layers) - 1; i >= 0; i-- {
 		l := &r.layers[i]
-		l.dGates = grow(l.dGates, len(l.gates))
+		l.dGates = Grow(l.dGates, len(l.gates))
 		for g, gate := range l.gates {
 			l.dGates[g] = activeGroups * kernel.Dot(l.group(dy, g), l.group(l.h, g))
 			kernel.Scale(activeGroups*gate, l.group(dy, g))
 		}
-		softmaxRowsGrad(l.dGates, l.gates, RoutedGroups)
-		l.dx, l.dRouter = grow(l.dx, len(l.router.x)), grow(l.dRouter, len(l.router.x))
+		kernel.SoftmaxRowsGrad(l.dGates, l.gates, RoutedGroups)
+		l.dx, l.dRouter = Grow(l.dx, len(l.router.x)), Grow(l.dRouter, len(l.router.x))
 		l.router.Backward(l.dRouter, dp[l.at], dp[l.at+1], l.dGates, p[l.at])
 		l.units.Backward(p[l.at+ofLinear:], dp[l.at+ofLinear:], l.dx, dy, share)
 		kernel.Add(l.dx, l.dRouter)

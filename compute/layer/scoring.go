@@ -45,12 +45,6 @@ func (m *MLP) OnlyScores(p [][]float32, packed Weights) {
 func (m *MLP) Same(inputs int) { m.linear[0].Same(inputs) }
 
 // OnlyScores implements Scorer.
-func (t *Tower) OnlyScores(p [][]float32, packed Weights) { t.mlp.OnlyScores(p, packed) }
-
-// Same implements Scorer.
-func (t *Tower) Same(inputs int) { t.mlp.Same(inputs) }
-
-// OnlyScores implements Scorer.
 func (r *Residual) OnlyScores(p [][]float32, packed Weights) { r.lift.OnlyScores(p, packed) }
 
 // Same implements Scorer.

@@ -49,8 +49,8 @@ func (t *TargetAttention) Forward(p [][]float32, u, k, q []float32, spans Spans,
 		}
 	}
 	pairs, events := len(t.sample), len(k)/d
-	t.q, t.product, t.hidden, t.extra = grow(t.q, pairs*d), grow(t.product, pairs*d), grow(t.hidden, pairs*h), grow(t.extra, pairs*h)
-	t.ofQuery, t.a = grow(t.ofQuery, n*h), grow(t.a, pairs)
+	t.q, t.product, t.hidden, t.extra = Grow(t.q, pairs*d), Grow(t.product, pairs*d), Grow(t.hidden, pairs*h), Grow(t.extra, pairs*h)
+	t.ofQuery, t.a = Grow(t.ofQuery, n*h), Grow(t.a, pairs)
 	t.query.Forward(t.ofQuery, q, p[0], p[1], n)
 	kernel.GatherRows(t.q, d, q, d, t.sample)
 	kernel.GatherRows(t.hidden, h, t.ofQuery, h, t.sample)
@@ -92,7 +92,7 @@ func (t *TargetAttention) Graph(g *onnx.Graph, p []onnx.Value, k, q, mask onnx.V
 // Backward overwrites dp, dk and dq, given du. share is that of MLP.
 func (t *TargetAttention) Backward(p, dp [][]float32, dk, dq, du []float32, share float32) {
 	d, h, events := t.Width, t.Dice.Width, len(t.sample)
-	t.da = grow(t.da, events)
+	t.da = Grow(t.da, events)
 	clear(dk)
 	for i := range len(du) / d {
 		lo, hi := t.spans.Of(i)

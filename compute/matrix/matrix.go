@@ -130,10 +130,7 @@ func Rotation(products Square) Square {
 	n := products.N
 	m := NewSquare(n)
 	copy(m.V, products.V)
-	size := norm(m.V)
-	if size == 0 {
-		size = 1
-	}
+	size := cmp.Or(norm(m.V), 1)
 	for i := range n {
 		m.Row(i)[i] += float64(1e-9 * size)
 	}

@@ -175,7 +175,7 @@ type call struct {
 
 // result returns memory for the block's result.
 func (c *call) result() []float32 {
-	c.y = resize(c.y, c.n*c.width)
+	c.y = layer.Grow(c.y, c.n*c.width)
 	return c.y
 }
 

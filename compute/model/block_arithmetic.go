@@ -35,9 +35,9 @@ func leastSame(c *call) int { return slices.Min(c.same) }
 func buildSum(b *site) (op, error) {
 	l := &layer.Sum{Width: b.in[0].width()}
 	return op{shape: flat(1), flops: l.Width,
-		forward:  func(c *call) []float32 { l.Forward(c.result(), c.x[0], nil); return c.y },
-		backward: func(c *call) { l.Backward(c.dx[0], nil, c.dy) },
-		graph:    func(g *onnx.Graph, _, x []onnx.Value) onnx.Value { return l.Graph(g, x[0], "") },
+		forward:  func(c *call) []float32 { l.Forward(c.result(), c.x[0]); return c.y },
+		backward: func(c *call) { l.Backward(c.dx[0], c.dy) },
+		graph:    func(g *onnx.Graph, _, x []onnx.Value) onnx.Value { return g.RowSum(x[0]) },
 	}, nil
 }
 

@@ -124,7 +124,7 @@ func buildPool(b *site) (op, error) {
 	var weights []float32
 	return op{shape: b.in[0].shape, reduces: true, params: []Param{{Name: b.Name + ".recency", Shape: []int{h.Last}}}, flops: 2 * h.Last * width,
 		forward: func(c *call) []float32 {
-			weights = resize(weights, h.spans.Rows())
+			weights = layer.Grow(weights, h.spans.Rows())
 			clear(c.result())
 			for i := range c.n {
 				lo, hi := h.spans.Of(i)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/layer"
 	"github.com/fathom-train/fathom/compute/onnx"
 	"github.com/fathom-train/fathom/compute/random"
 )
@@ -160,7 +161,7 @@ func (h *Head) Tasks() []Output { return h.Outputs[:len(h.tasks)] }
 // Predict returns the predictions of logits, in the memory of dst.
 func (h *Head) Predict(dst, logits []float32) []float32 {
 	n := len(logits) / h.Logits
-	dst = resize(dst, n*h.Width)
+	dst = layer.Grow(dst, n*h.Width)
 	if t := &h.tasks[0]; len(h.tasks) == 1 && t.Type == Binary { // the same bits as below, with vector instructions
 		for i, logit := range logits {
 			dst[i] = float32(t.slope*logit) + t.shift

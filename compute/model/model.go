@@ -182,11 +182,3 @@ func Calibrate(probabilities []float32, negativeRate float32) {
 		probabilities[i] = kept / (kept + (1 - p))
 	}
 }
-
-// resize returns a slice of length n that reuses buf's memory where it can.
-func resize(buf []float32, n int) []float32 {
-	if cap(buf) < n {
-		return make([]float32, n, n+min(n/4, cap(buf))) // the number of events differs from lane to lane
-	}
-	return buf[:n]
-}

@@ -138,11 +138,11 @@ func (b *node) back() {
 	c.dy, b.out.reached = b.out.gradient, false
 	for i, in := range b.inputs {
 		if c.add = in.reached; c.add && !b.adds {
-			b.parts[i] = resize(b.parts[i], len(in.data))
+			b.parts[i] = layer.Grow(b.parts[i], len(in.data))
 			c.dx[i] = b.parts[i]
 			continue
 		}
-		in.gradient, in.reached = resize(in.gradient, len(in.data)), !in.given
+		in.gradient, in.reached = layer.Grow(in.gradient, len(in.data)), !in.given
 		c.dx[i] = in.gradient
 	}
 	b.backward(c)

@@ -64,7 +64,7 @@ func (b *node) scoreOnce() {
 
 // repeat returns n copies of row in the memory of buf.
 func repeat(buf, row []float32, n int) []float32 {
-	buf = resize(buf, n*len(row))
+	buf = layer.Grow(buf, n*len(row))
 	for at := copy(buf, row); at < len(buf); at *= 2 {
 		copy(buf[at:], buf[:at])
 	}

@@ -110,11 +110,11 @@ func (b *InBatch) Loss(dVectors, vectors []float32, ids []uint64, weights []floa
 	b.collect(vectors, ids, share, d)
 	items := len(b.first)
 	kernel.Scale(1/temperature, b.items)
-	b.dItems = resize(b.dItems, len(b.items))
+	b.dItems = layer.Grow(b.dItems, len(b.items))
 	clear(dVectors)
 	for lo := 0; lo < n; lo += inBatchRows {
 		rows, users := min(inBatchRows, n-lo), vectors[2*d*lo:]
-		b.logits = resize(b.logits, rows*items)
+		b.logits = layer.Grow(b.logits, rows*items)
 		gemm.GemmWith(false, true, rows, items, d, users, 2*d, b.items, d, b.logits, items, gemm.Epilogue{Bias: b.corrections})
 		for i := range rows {
 			p, right, weight := row(b.logits, i, items), b.column[ids[lo+i]], float32(1)

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -46,12 +47,8 @@ func (s *Spec) towerDefaults() {
 	if !s.residual() {
 		return
 	}
-	if s.TowerWidth == 0 {
-		s.TowerWidth = 400
-	}
-	if s.NormPlacement == "" {
-		s.NormPlacement = PreNorm
-	}
+	s.TowerWidth = cmp.Or(s.TowerWidth, 400)
+	s.NormPlacement = cmp.Or(s.NormPlacement, PreNorm)
 }
 
 // checkTower reports what is wrong with the shape of the networks, of which

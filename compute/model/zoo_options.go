@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -8,21 +9,13 @@ import (
 // The defaults and the checks of single models.
 
 func afmDefaults(s *Spec) {
-	if s.AttentionDim == 0 {
-		s.AttentionDim = 10
-	}
+	s.AttentionDim = cmp.Or(s.AttentionDim, 10)
 }
 
 func autoIntDefaults(s *Spec) {
-	if s.AttentionLayers == 0 {
-		s.AttentionLayers = 2
-	}
-	if s.AttentionDim == 0 {
-		s.AttentionDim = 8
-	}
-	if s.Heads == 0 {
-		s.Heads = 1
-	}
+	s.AttentionLayers = cmp.Or(s.AttentionLayers, 2)
+	s.AttentionDim = cmp.Or(s.AttentionDim, 8)
+	s.Heads = cmp.Or(s.Heads, 1)
 	if s.Residual == nil {
 		yes := true
 		s.Residual = &yes
@@ -37,12 +30,8 @@ func autoIntFaults(s Spec, _ int) []string {
 }
 
 func crossDefaults(s *Spec) {
-	if s.CrossLayers == 0 {
-		s.CrossLayers = 3
-	}
-	if s.CrossStructure == "" {
-		s.CrossStructure = Parallel
-	}
+	s.CrossLayers = cmp.Or(s.CrossLayers, 3)
+	s.CrossStructure = cmp.Or(s.CrossStructure, Parallel)
 	if s.LowRank > 0 && s.Experts == 0 {
 		s.Experts = 4
 	}
@@ -74,9 +63,7 @@ func dcnV2Faults(s Spec, fields int) []string {
 }
 
 func dlrmDefaults(s *Spec) {
-	if s.Interaction == "" {
-		s.Interaction = Dot
-	}
+	s.Interaction = cmp.Or(s.Interaction, Dot)
 }
 
 func ffmFaults(s Spec, fields int) []string {
@@ -88,9 +75,7 @@ func ffmFaults(s Spec, fields int) []string {
 }
 
 func finalMLPDefaults(s *Spec) {
-	if s.Heads == 0 {
-		s.Heads = 1
-	}
+	s.Heads = cmp.Or(s.Heads, 1)
 	if len(s.Hidden2) == 0 {
 		s.Hidden2 = s.defaultHidden()
 	}
@@ -131,9 +116,7 @@ func finalMLPFaults(s Spec, fields int) []string {
 }
 
 func fwfmDefaults(s *Spec) {
-	if s.LinearType == "" {
-		s.LinearType = FieldVector
-	}
+	s.LinearType = cmp.Or(s.LinearType, FieldVector)
 }
 
 // pairFaults refuses a single field, which has no pairs.

@@ -1,6 +1,7 @@
 package optim
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -134,9 +135,7 @@ type Config struct {
 // its default. They are those of the papers or, where these name none, of
 // PyTorch and TensorFlow.
 func (c Config) WithDefaults() Config {
-	if c.Name == "" {
-		c.Name = LAMB
-	}
+	c.Name = cmp.Or(c.Name, LAMB)
 	d, _ := find(c.Name)
 	settings, defaults := reflect.ValueOf(&c).Elem(), reflect.ValueOf(d.defaults)
 	for i := range settings.NumField() {

@@ -1,6 +1,7 @@
 package optim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -47,9 +48,7 @@ func (c Config) Validate() error {
 			}
 		case v.CanFloat():
 			top := most[name]
-			if top == 0 {
-				top = math.MaxFloat32
-			}
+			top = cmp.Or(top, math.MaxFloat32)
 			checkNumber(fault, name, v.Float(), top, given(defaults.Field(i)))
 		case v.CanInt():
 			checkNumber(fault, name, float64(v.Int()), StepsMax, false)

@@ -37,3 +37,11 @@ func Map[T any](n, threads int, f func(i int) (T, error)) ([]T, error) {
 	For(n, threads, func(_, i int) { results[i], errs[i] = f(i) })
 	return results, cmp.Or(errs...)
 }
+
+// Wake leaves a signal in a channel of capacity 1, unless one waits there already.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

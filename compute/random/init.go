@@ -42,11 +42,7 @@ func (i Init) Validate() error {
 
 // Fill sets dst to the distribution's values for a stream. Element j depends
 // on the stream and j only. It panics on an Init that does not validate.
-func (i Init) Fill(dst []float32, stream uint64) { i.FillFrom(dst, stream, 0) }
-
-// FillFrom sets dst to elements first, first+1, ... of what Fill would give a
-// longer slice.
-func (i Init) FillFrom(dst []float32, stream uint64, first int) {
+func (i Init) Fill(dst []float32, stream uint64) {
 	switch i.Kind {
 	case "":
 		clear(dst)
@@ -57,11 +53,11 @@ func (i Init) FillFrom(dst []float32, stream uint64, first int) {
 	case Uniform:
 		for j := range dst {
 			// 2u-1 is exact: a multiple of 2^-23 of at most 24 bits.
-			dst[j] = (float32(2*Unit(Word(stream, uint64(first+j)))) - 1) * i.Scale
+			dst[j] = (float32(2*Unit(Word(stream, uint64(j)))) - 1) * i.Scale
 		}
 	case Normal:
 		for j := range dst {
-			dst[j] = normal(stream, uint64(first+j)) * i.Scale
+			dst[j] = normal(stream, uint64(j)) * i.Scale
 		}
 	default:
 		panic(fmt.Sprintf("compute/random: BUG: Fill with the unknown distribution %q", i.Kind))

@@ -147,19 +147,6 @@ func TestImpossibleArgumentsPanic(t *testing.T) {
 	}
 }
 
-func TestFillFromContinuesFill(t *testing.T) {
-	t.Parallel()
-	for _, i := range []Init{{}, {Constant, 2}, {Uniform, 0.5}, {Normal, 0.1}} {
-		var whole [20]float32
-		i.Fill(whole[:], 123)
-		part := make([]float32, 7)
-		i.FillFrom(part, 123, 9)
-		if diff := cmp.Diff(whole[9:16], part); diff != "" {
-			t.Errorf("%+v (-Fill +FillFrom)\n%s", i, diff)
-		}
-	}
-}
-
 func TestDistributionsHaveTheirMoments(t *testing.T) {
 	t.Parallel()
 	const n = 200_000

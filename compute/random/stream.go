@@ -31,10 +31,10 @@ const (
 // golden is 2^64 divided by the golden ratio, odd: the step of a Weyl sequence.
 const golden = 0x9E3779B97F4A7C15
 
-// mix is the finalizer of SplitMix64 (Stafford's variant 13): a bijection of
+// Mix is the finalizer of SplitMix64 (Stafford's variant 13): a bijection of
 // 64-bit words in which every input bit flips every output bit with
 // probability close to one half.
-func mix(x uint64) uint64 {
+func Mix(x uint64) uint64 {
 	x ^= x >> 30
 	x *= 0xBF58476D1CE4E5B9
 	x ^= x >> 27
@@ -46,18 +46,18 @@ func mix(x uint64) uint64 {
 // Stream returns the id of the stream named by seed, p, a, b and c. Distinct
 // names give unrelated streams (up to the chance of a 64-bit collision).
 func Stream(seed uint64, p Purpose, a, b, c uint64) uint64 {
-	h := mix(seed + golden)
-	h = mix(h + golden*uint64(p) + 1)
-	h = mix(h + golden ^ a)
-	h = mix(h + golden ^ bits.RotateLeft64(b, 21))
-	return mix(h + golden ^ bits.RotateLeft64(c, 42))
+	h := Mix(seed + golden)
+	h = Mix(h + golden*uint64(p) + 1)
+	h = Mix(h + golden ^ a)
+	h = Mix(h + golden ^ bits.RotateLeft64(b, 21))
+	return Mix(h + golden ^ bits.RotateLeft64(c, 42))
 }
 
 // Word returns 64-bit word i of a stream. The stream enters twice, before and
 // after the first mix, so that two streams are never shifted copies of one
 // sequence, as they would be in plain SplitMix64.
 func Word(stream, i uint64) uint64 {
-	return mix(mix(stream+golden*(i+1)) ^ bits.RotateLeft64(stream, 32))
+	return Mix(Mix(stream+golden*(i+1)) ^ bits.RotateLeft64(stream, 32))
 }
 
 // Unit returns the top 24 bits of word as a number in [0, 1), exactly.

@@ -47,15 +47,3 @@ func near(t *testing.T, what string, got []float32, want []float64) {
 		}
 	}
 }
-
-// A width is a number of dimensions, not the index of the last one.
-func TestParametersAreExact(t *testing.T) {
-	t.Parallel()
-	rows := []int64{10, 4000, 0, 7}
-	if got := Parameters(rows, []int{1, 16, 8, 0}); got != 10+4000*16 {
-		t.Errorf("%d parameters", got)
-	}
-	if got := Parameters(rows, []int{1, 1, 1, 1}); got != 4017 {
-		t.Errorf("%d parameters", got)
-	}
-}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/coordinator/frontier"
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
@@ -59,7 +58,7 @@ func outgrows(ctx context.Context, budget job.Budget, head *chain.Link) (string,
 // servedBytes returns the size that the search in a checkpoint has chosen, or 0 if it has chosen none for this budget.
 func servedBytes(ctx context.Context, budget job.Budget, location, hash string) (size int64, err error) {
 	unscored := errors.New("the checkpoint lacks these scores")
-	err = stored.With(ctx, location, func(b checkpoint.Bucket) error {
+	err = checkpoint.With(ctx, location, func(b checkpoint.Bucket) error {
 		scores := frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: hash}
 		found, err := frontier.Search(budget, scores.Scorer(ctx, func([]frontier.Candidate) error { return unscored }))
 		if err == nil && found.Chosen > 0 {

@@ -186,7 +186,7 @@ func (f *follower) tell() *proto.Follower {
 			continue
 		}
 		one := &proto.FollowLink{Number: link.Number, State: link.State, Why: link.Why, Job: link.Job, StateHash: link.Hash,
-			Count: uint64(link.Count()), Files: files, Contest: link.Contest, Note: f.noteOf(link)}
+			Count: uint64(link.Count()), Files: files, Contest: link.Comparison, Note: f.noteOf(link)}
 		if len(one.Files) == 0 { // clients call a link by its first file
 			one.Files = []*proto.FollowedFile{{Name: "(an old file)"}}
 		}

@@ -84,7 +84,7 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 		delay.Window.Superseded = all.Superseded(f.arrivals.all, skipped...)
 		delay.Window.With = all.Replacements(f.delay())
 	}
-	if link.Contest, err = m.contest(ctx, f, all, j, files); err != nil {
+	if link.Comparison, err = m.compareRetrained(ctx, f, all, j, files); err != nil {
 		return err
 	}
 	link.Dropped = head != nil && head.Fresh != nil && j.Spec.From.Replaces == ""

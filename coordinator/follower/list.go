@@ -181,7 +181,7 @@ func (m *Manager) adopt(ctx context.Context, f *follower, newOnly bool) error {
 		return err
 	}
 	if last == 0 {
-		if err := stored.With(ctx, models, func(b checkpoint.Bucket) error { return checkPointer(ctx, b, models) }); err != nil {
+		if err := checkpoint.With(ctx, models, func(b checkpoint.Bucket) error { return checkPointer(ctx, b, models) }); err != nil {
 			return err
 		}
 	}
@@ -237,10 +237,7 @@ func (list *fileList) obstacle(ctx context.Context, last uint64) (obstacle, err 
 	err = checkpoint.ErrNone
 	if head.Checkpoint != "" {
 		// Damaged files are no obstacle: see origin.
-		err = stored.With(ctx, head.Checkpoint, func(b checkpoint.Bucket) error {
-			_, err := checkpoint.ReadManifest(ctx, b, "")
-			return err
-		})
+		_, _, err = checkpoint.OpenManifest(ctx, head.Checkpoint)
 	}
 	if checkpoint.Lost(err) {
 		return fmt.Errorf("the checkpoint of model %s is gone or damaged (%s: %w)", head.Name(), head.Checkpoint, err), nil

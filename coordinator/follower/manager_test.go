@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/coordinator/store/storetest"
 	"github.com/fathom-train/fathom/proto"
@@ -143,7 +142,7 @@ func (w *world) Checkpoint(_ context.Context, n uint64, _ string) (string, error
 // write makes a checkpoint with one file.
 func (w *world) write(name, run string) string {
 	m := &checkpoint.Manifest{Job: name, Run: "00000000000000" + run, Step: 1, Files: []checkpoint.File{{Name: "shard", Hi: 1<<64 - 1, Bytes: 4, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("rows")))}}}
-	w.must(stored.With(w.t.Context(), w.dir+"/checkpoints", func(b checkpoint.Bucket) error { return checkpoint.Commit(w.t.Context(), b, m) }))
+	w.must(checkpoint.With(w.t.Context(), w.dir+"/checkpoints", func(b checkpoint.Bucket) error { return checkpoint.Commit(w.t.Context(), b, m) }))
 	location := w.dir + "/checkpoints/" + m.Name()
 	w.must(os.WriteFile(location+"/shard", []byte("rows"), 0o600))
 	return location

@@ -73,7 +73,7 @@ func (p *Publication) Prepare(ctx context.Context, j *job.Job) error {
 func warnOfConditions(ctx context.Context, models string, log *slog.Logger) {
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	err := stored.With(ctx, models, func(b checkpoint.Bucket) error {
+	err := checkpoint.With(ctx, models, func(b checkpoint.Bucket) error {
 		ignores, err := checkpoint.IgnoresConditions(ctx, b)
 		if ignores {
 			log.Warn("the store ignores the conditions of writes, so only one job may publish to it at a time", "store", models)
@@ -92,7 +92,7 @@ func CheckModels(ctx context.Context, models string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	err := stored.With(ctx, models, func(b checkpoint.Bucket) error {
+	err := checkpoint.With(ctx, models, func(b checkpoint.Bucket) error {
 		if _, err := checkpoint.ReadSource(ctx, b); err == nil { // readers would take it, and not the newest
 			return fmt.Errorf("%s is itself a model: publish to a folder that is empty or has numbered models", models)
 		}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -30,7 +29,7 @@ func (m *Manager) deleteSpareCheckpoints(ctx context.Context, f *follower) error
 	}
 	folder := f.job.Spec.Checkpoint.Dir
 	if len(spare) > 0 {
-		if err := stored.With(ctx, folder, func(b checkpoint.Bucket) error { return checkpoint.Retire(ctx, b, spare...) }); err != nil {
+		if err := checkpoint.With(ctx, folder, func(b checkpoint.Bucket) error { return checkpoint.Retire(ctx, b, spare...) }); err != nil {
 			return fmt.Errorf("delete the checkpoints that no rollback needs: %w", err)
 		}
 	}

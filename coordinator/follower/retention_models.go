@@ -115,7 +115,7 @@ func (f *follower) leftovers(jobs Jobs) (all []leftover, rest bool) {
 // removeRuns deletes all checkpoints of a job's runs, but for the files that others build on. In the model store,
 // which no other follower shares, it also finds the runs of an earlier cluster by their job's name.
 func (f *follower) removeRuns(ctx context.Context, folder, job string, runs []string) error {
-	return stored.With(ctx, folder, func(b checkpoint.Bucket) error {
+	return checkpoint.With(ctx, folder, func(b checkpoint.Bucket) error {
 		if folder == checkpoint.Join(f.record.Models, checkpointsFolder) {
 			names, err := b.List(ctx, "")
 			if err != nil {

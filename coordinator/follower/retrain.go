@@ -160,7 +160,7 @@ func (f *follower) due(all chain.Chain) bool {
 	return head.Fresh.Pending() || all.Outdated(window, f.retrainShare(head)) || head.Fresh == nil && all.Revised(window)
 }
 
-// admitFresh checks the job of a retraining. If some recent files are gone, the contest shows whether the others are enough.
+// admitFresh checks the job of a retraining. If some recent files are gone, the comparison shows whether the others are enough.
 func (m *Manager) admitFresh(ctx context.Context, f *follower, head *chain.Link, recent []chain.File) (*Admission, error) {
 	if len(recent) == 0 {
 		return nil, errors.New("the recent files are gone: keep them for spec.updates.expire_days")
@@ -180,8 +180,8 @@ func (m *Manager) admitFresh(ctx context.Context, f *follower, head *chain.Link,
 	return m.admit(ctx, f, j, files.snapshot)
 }
 
-// contest lets an update continue from the head's retrained model, if that is the better one. It returns the outcome in words.
-func (m *Manager) contest(ctx context.Context, f *follower, all chain.Chain, update *job.Job, files named) (string, error) {
+// compareRetrained lets an update continue from the head's retrained model, if that is the better one. It returns the outcome in words.
+func (m *Manager) compareRetrained(ctx context.Context, f *follower, all chain.Chain, update *job.Job, files named) (string, error) {
 	head := all.Head()
 	if head == nil || head.Fresh == nil || head.Fresh.Checkpoint == "" || f.retrainShare(head) == 0 || update.Spec.From.Model != head.Checkpoint {
 		return "", nil

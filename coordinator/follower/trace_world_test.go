@@ -14,7 +14,6 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/internal/tracetest"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
@@ -101,7 +100,7 @@ func (w *tracedWorld) writeCheckpoint(e *Job, step int) string {
 	const rows = "rows"
 	file := checkpoint.File{Name: "shard", Hi: 1<<64 - 1, Bytes: int64(len(rows)), SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(rows)))}
 	m := &checkpoint.Manifest{Job: e.Job, Run: tracedRun, Step: uint64(step), Files: []checkpoint.File{file}}
-	w.must(stored.With(w.t.Context(), w.checkpoints(), func(b checkpoint.Bucket) error { return checkpoint.Commit(w.t.Context(), b, m) }))
+	w.must(checkpoint.With(w.t.Context(), w.checkpoints(), func(b checkpoint.Bucket) error { return checkpoint.Commit(w.t.Context(), b, m) }))
 	location := checkpoint.Join(w.checkpoints(), m.Name())
 	w.must(os.WriteFile(location+"/shard", []byte(rows), 0o600))
 	w.written = location

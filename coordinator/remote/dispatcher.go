@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sync/errgroup"
 	protobuf "google.golang.org/protobuf/proto"
 
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -138,11 +137,7 @@ func (d *Dispatcher) Of(node string) *proto.RemoteTask {
 }
 
 func (d *Dispatcher) delegate(ctx context.Context, order *proto.RemoteTask) error {
-	var m *checkpoint.Manifest
-	err := stored.With(ctx, order.GetCheckpoint(), func(b checkpoint.Bucket) (err error) {
-		m, err = checkpoint.ReadManifest(ctx, b, "")
-		return err
-	})
+	_, m, err := checkpoint.OpenManifest(ctx, order.GetCheckpoint())
 	if err != nil || m.Rows() < d.Rows {
 		return nil // the caller meets the error, too
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
@@ -25,7 +24,7 @@ func (d *Dispatcher) sort(ctx context.Context, order *proto.RemoteTask, m *check
 		return // only the gate reads the full model of a job with a serving budget
 	}
 	var orders []*proto.RemoteTask
-	err := stored.With(ctx, order.GetCheckpoint(), func(b checkpoint.Bucket) error {
+	err := checkpoint.With(ctx, order.GetCheckpoint(), func(b checkpoint.Bucket) error {
 		ranges, err := artifact.Unsorted(ctx, b, m)
 		for _, i := range ranges {
 			orders = append(orders, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_SORT_RANGE, Checkpoint: order.GetCheckpoint(), SortRange: uint32(i)})
@@ -47,7 +46,7 @@ func (d *Dispatcher) forgetSorted(ctx context.Context, order *proto.RemoteTask) 
 	if order.GetKind() != proto.RemoteTask_KIND_ADD_MODEL {
 		return
 	}
-	err := stored.With(ctx, order.GetCheckpoint(), func(b checkpoint.Bucket) error { return checkpoint.Delete(ctx, b, artifact.SortedFolder) })
+	err := checkpoint.With(ctx, order.GetCheckpoint(), func(b checkpoint.Bucket) error { return checkpoint.Delete(ctx, b, artifact.SortedFolder) })
 	if err != nil && ctx.Err() == nil {
 		d.Log.Warn("the sorted weights stay until their checkpoint is deleted", "checkpoint", order.GetCheckpoint(), "error", err)
 	}

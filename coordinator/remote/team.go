@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -233,10 +234,7 @@ func (t *Team) begin(order frontier.Order, worker string) error {
 		a.doneBy, took, a.err = t.dispatcher.runOn(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_SCORE_CANDIDATE, Checkpoint: t.checkpoint, Candidate: text}, worker, t.timeout)
 		t.dispatcher.Log.Debug("a task of the search has ended", "task", string(text), "worker", worker, "took", took, "error", a.err)
 		a.ended.Store(true)
-		select {
-		case t.wake <- struct{}{}:
-		default:
-		}
+		parallel.Wake(t.wake)
 	}()
 	return nil
 }

@@ -84,7 +84,6 @@ func (f *followingStorage) Publish(ctx context.Context, models, name, from strin
 	if err != nil {
 		return err
 	}
-	defer b.Close()
 	m, err := checkpoint.ReadManifest(ctx, b, "")
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -157,12 +158,7 @@ func (s *Session) send(ctx context.Context, stream grpc.BidiStreamingClient[prot
 }
 
 // Poke makes the session send a report now, without waiting for it.
-func (s *Session) Poke() {
-	select {
-	case s.poke <- struct{}{}:
-	default:
-	}
-}
+func (s *Session) Poke() { parallel.Wake(s.poke) }
 
 // ReportEvaluation delivers one block; it tries again until the coordinator
 // has it or ctx ends. A block that no coordinator would take is an error at once.

@@ -14,6 +14,5 @@ func Input(err error) error { return input{err} }
 
 // IsInput reports whether err or an error within it is marked.
 func IsInput(err error) bool {
-	var i input
-	return errors.As(err, &i)
+	return errors.As(err, new(input))
 }

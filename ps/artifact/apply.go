@@ -89,12 +89,7 @@ func (c *Changes) apply(ctx context.Context, dir string, since *Artifact, change
 	if err := cmp.Or(copyFile(dir, changes, c.Model.Dense), c.Model.attach(ctx, dir, changes)); err != nil {
 		return err
 	}
-	text, err := c.Model.encode()
-	if err != nil {
-		return err
-	}
-	_, err = writeFile(dir, ManifestName, text)
-	return err
+	return c.Model.writeTo(dir)
 }
 
 // applyTable writes table number i of the new model out of the old table, which may be nil, and
@@ -114,7 +109,7 @@ func (c *Changes) applyTable(ctx context.Context, dir string, since *tableFile, 
 	if err != nil {
 		return err
 	}
-	to, err := newTableWriter(dir, want.Schema, changed.precision)
+	to, err := newTableWriter(dir, "table", want.Schema, changed.precision)
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package artifact
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -15,7 +14,6 @@ func (f File) Read(ctx context.Context, location string, use func(io.Reader) err
 	if err != nil {
 		return err
 	}
-	defer b.Close() // read only
 	r, err := checkpoint.OpenFile(ctx, b, "", checkpoint.File{Name: f.Name, Bytes: f.Bytes, SHA256: f.SHA256})
 	if err != nil {
 		return err
@@ -27,14 +25,13 @@ func (f File) Read(ctx context.Context, location string, use func(io.Reader) err
 // attach copies the Attached files from a location to a directory.
 func (a *About) attach(ctx context.Context, dir, from string) error {
 	for _, file := range a.Attached {
-		to, err := createSummed(dir, file.Name)
+		_, err := createWith(dir, file.Name, func(to io.Writer) error {
+			return file.Read(ctx, from, func(r io.Reader) error {
+				_, err := io.Copy(to, r)
+				return err
+			})
+		})
 		if err != nil {
-			return err
-		}
-		if err := file.Read(ctx, from, func(r io.Reader) error { _, err := io.Copy(to, r); return err }); err != nil {
-			return errors.Join(err, to.Close())
-		}
-		if _, err := to.finish(); err != nil {
 			return err
 		}
 	}

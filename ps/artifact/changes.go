@@ -120,7 +120,7 @@ func WriteChanges(ctx context.Context, dir string, since, to *Artifact) (c *Chan
 
 // writeTableChanges compares two tables, both with ascending keys; since may be nil.
 func writeTableChanges(ctx context.Context, dir string, since, to *tableFile) (c TableChanges, err error) {
-	rows, err := newTableWriter(dir, to.schema, to.precision)
+	rows, err := newTableWriter(dir, "table", to.schema, to.precision)
 	if err != nil {
 		return c, err
 	}
@@ -171,14 +171,10 @@ func copyFile(dir, from string, want File) error {
 		return err
 	}
 	defer f.Close() // read only
-	to, err := createSummed(dir, want.Name)
-	if err != nil {
+	_, err = createWith(dir, want.Name, func(to io.Writer) error {
+		_, err := io.Copy(to, f)
 		return err
-	}
-	if _, err := io.Copy(to, f); err != nil {
-		return errors.Join(err, to.Close())
-	}
-	_, err = to.finish()
+	})
 	return err
 }
 

@@ -87,7 +87,7 @@ func (c CompactModel) write(w *writer) (m *Manifest, err error) {
 	if m, err = b.expand(); err != nil {
 		return nil, err
 	}
-	return m, w.manifest(m)
+	return m, m.writeTo(w.dir)
 }
 
 // openCompact opens the tables in the bytes that read returns for each file, given its first table.

@@ -211,7 +211,7 @@ func TestCompactTablesInFilesOfTheirOwnStillOpen(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.Format = 4
-	if err := errors.Join(os.Remove(filepath.Join(dir, ManifestName)), (&writer{dir: dir}).manifest(m)); err != nil {
+	if err := errors.Join(os.Remove(filepath.Join(dir, ManifestName)), m.writeTo(dir)); err != nil {
 		t.Fatal(err)
 	}
 	a, err := Open(dir)

@@ -1,10 +1,11 @@
 package artifact
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"math"
 
+	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -125,15 +126,15 @@ func (a *Artifact) ScanBase(ctx context.Context, at int, f func(keys []shard.Key
 	return t.scan(ctx, f)
 }
 
-// scanLayers is Scan for a table with layers.
-func (t *tableFile) scanLayers(ctx context.Context, f func(keys []shard.Key, weights []float32) error) error {
+// inBatches hands the rows that each yields to f, as many at a time as a record batch has.
+func inBatches(width int, each func(func(shard.Key, []float32) error) error, f func(keys []shard.Key, weights []float32) error) error {
 	var b rowBatch
-	most := batchRows(t.schema.Width())
+	most := batchRows(width)
 	flush := func() error {
 		defer func() { b.keys, b.values = b.keys[:0], b.values[:0] }()
-		return cmp.Or(f(b.keys, b.values), ctx.Err())
+		return f(b.keys, b.values)
 	}
-	err := newCursor(t).each(func(k shard.Key, row []float32) error {
+	err := each(func(k shard.Key, row []float32) error {
 		if b.keys, b.values = append(b.keys, k), append(b.values, row...); len(b.keys) == most {
 			return flush()
 		}
@@ -147,10 +148,5 @@ func (t *tableFile) scanLayers(ctx context.Context, f func(keys []shard.Key, wei
 
 // sameBits compares weights; a NaN is one of them.
 func sameBits(a, b []float32) bool {
-	for i, v := range a {
-		if math.Float32bits(v) != math.Float32bits(b[i]) {
-			return false
-		}
-	}
-	return len(a) == len(b)
+	return bytes.Equal(wire.Bytes(a), wire.Bytes(b))
 }

@@ -63,9 +63,7 @@ func parseEnsemble(text []byte) (*Ensemble, error) {
 	return e, nil
 }
 
-// refusal is the error for those who need a single model.
-func (e *Ensemble) refusal() error { return ensembleError(len(e.Members)) }
-
+// ensembleError refuses an ensemble of so many members where a single model is needed.
 type ensembleError int
 
 func (n ensembleError) Error() string {

@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +94,6 @@ func fetch(ctx context.Context, location, dir string, other *Artifact) (err erro
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, b.Close()) }()
 	if err := fetchFile(ctx, b, dir, ManifestName); err != nil {
 		return err
 	}
@@ -118,26 +118,17 @@ func fetchLayers(ctx context.Context, location, dir string, layers []Layer) erro
 			store, _ := checkpoint.Split(location, 1)
 			from = checkpoint.Join(store, l.Model)
 		}
-		if err := fetchLayer(ctx, from, l.dirFrom(dir), l); err != nil {
+		if err := os.MkdirAll(l.dirFrom(dir), 0o700); err != nil {
+			return err
+		}
+		err := checkpoint.With(ctx, from, func(b checkpoint.Bucket) error { return fetchFiles(ctx, b, l.dirFrom(dir), l.Files()) })
+		if l.Model != "" && errors.Is(err, fs.ErrNotExist) {
+			return errNoBase(l)
+		} else if err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func fetchLayer(ctx context.Context, location, dir string, l Layer) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	b, err := checkpoint.Open(ctx, location)
-	if err != nil {
-		return err
-	}
-	defer b.Close() // read only
-	if err = fetchFiles(ctx, b, dir, l.Files()); l.Model != "" && errors.Is(err, fs.ErrNotExist) {
-		return errNoBase(l)
-	}
-	return err
 }
 
 func fetchFiles(ctx context.Context, b checkpoint.Bucket, dir string, files []File) error {
@@ -167,7 +158,9 @@ func fetchFile(ctx context.Context, b checkpoint.Bucket, dir, name string) (err 
 // of f must not be kept.
 func (a *Artifact) Scan(ctx context.Context, at int, f func(keys []shard.Key, weights []float32) error) error {
 	if t := a.tables[at]; t.below != nil {
-		return t.scanLayers(ctx, f)
+		return inBatches(t.schema.Width(), newCursor(t).each, func(keys []shard.Key, weights []float32) error {
+			return cmp.Or(f(keys, weights), ctx.Err())
+		})
 	}
 	return a.tables[at].scan(ctx, f)
 }

@@ -117,7 +117,6 @@ func Remove(ctx context.Context, place, name string) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, b.Close()) }()
 	needed := map[string]bool{}
 	var freed []string
 	for _, model := range names {

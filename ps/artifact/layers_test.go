@@ -34,7 +34,7 @@ func layerOn(t *testing.T, place, name, before string, m *made, about About, cha
 	for at := range manifest.Tables {
 		err = errors.Join(err, inc.layer(dir, at, &manifest.Tables[at], about.PrecisionOf(at)))
 	}
-	if err := errors.Join(err, (&writer{dir: dir}).manifest(manifest), Store(t.Context(), dir, checkpoint.Join(place, name))); err != nil {
+	if err := errors.Join(err, manifest.writeTo(dir), Store(t.Context(), dir, checkpoint.Join(place, name))); err != nil {
 		t.Fatal(err)
 	}
 }

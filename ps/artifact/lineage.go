@@ -121,7 +121,7 @@ func withdrawDescendants(ctx context.Context, place, name, instead string) error
 	}
 	for _, e := range slices.Backward(all) {
 		if err == nil && e.Instead == "" && e.Descends(name) && !all.Named(instead).Descends(e.Name) {
-			err = writeSmall(ctx, place, WithdrawnDir+"/"+e.Name, instead+"\n")
+			err = checkpoint.WriteFileAt(ctx, place, WithdrawnDir+"/"+e.Name, []byte(instead+"\n"))
 		}
 	}
 	return err

@@ -121,23 +121,17 @@ type Manifest struct {
 	// counted, which are fewer after a search.
 	Step    uint64 `json:"step"`
 	Updates uint64 `json:"updates"`
-	// Seed and Factors are what the weights of keys without a row follow from.
-	Seed    uint64   `json:"seed,string"`
-	Factors []Factor `json:"rate_factors,omitempty"`
-	Tables  []Table  `json:"tables"`
+	// Seed and Factors are what the weights of keys without a row follow from. Factors are there when
+	// the optimizer updates every row at every step.
+	Seed    uint64         `json:"seed,string"`
+	Factors []table.Factor `json:"rate_factors,omitempty"`
+	Tables  []Table        `json:"tables"`
 	// Dense is the file of the dense tensors.
 	Dense File `json:"dense"`
 	// DenseInt8 says that it has the larger matrices in 8 bits.
 	DenseInt8 bool `json:"dense_int8,omitempty"`
 	// Budget is the report on how a compact artifact was fitted into its budget.
 	Budget json.RawMessage `json:"budget,omitempty"`
-}
-
-// Factor is what the learning rates are multiplied with from an update on. It is
-// there when the optimizer updates every row at every step.
-type Factor struct {
-	From uint64  `json:"from"`
-	Rate float32 `json:"rate"`
 }
 
 // Table is one table of an artifact.
@@ -281,7 +275,7 @@ func parseManifest(text []byte) (*Manifest, error) {
 	if e, err := parseEnsemble(text); err != nil {
 		return nil, err
 	} else if e != nil {
-		return nil, e.refusal()
+		return nil, ensembleError(len(e.Members))
 	}
 	var version struct{ Manifest struct{ Format int } }
 	if json.Unmarshal(text, &version) == nil && version.Manifest.Format == formatCompact {
@@ -394,14 +388,9 @@ func (m *Manifest) check() error {
 	}
 	total := 0
 	for _, t := range m.Tensors {
-		for _, n := range t.Shape {
-			if n < 1 || n > tensorFloatsMax {
-				return damaged("tensor %q has shape %v", t.Name, t.Shape)
-			}
-		}
 		n := 1
 		for _, s := range t.Shape {
-			if n *= s; n > tensorFloatsMax {
+			if n *= s; s < 1 || s > tensorFloatsMax || n > tensorFloatsMax {
 				return damaged("tensor %q has shape %v", t.Name, t.Shape)
 			}
 		}

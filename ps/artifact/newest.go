@@ -217,7 +217,6 @@ func wantArtifact(ctx context.Context, location string) error {
 	if err != nil {
 		return err
 	}
-	defer b.Close() // read only
 	r, err := b.Open(ctx, ManifestName)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return ErrNone

@@ -44,7 +44,6 @@ func put(t *testing.T, place, name, text string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer b.Close()
 	if err := b.Create(t.Context(), name, func(w io.Writer) error { _, err := io.WriteString(w, text); return err }); err != nil {
 		t.Fatal(err)
 	}

@@ -50,7 +50,6 @@ func StoreChanges(ctx context.Context, dir, location, before string) (c *Changes
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, b.Close()) }()
 	return c, storeFiles(ctx, b, changes, c.files(), ChangesName)
 }
 
@@ -81,12 +80,10 @@ func fetchChanges(ctx context.Context, location, dir string, since *Artifact) (c
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, b.Close()) }()
 	beside, err := checkpoint.Open(ctx, checkpoint.Join(location, ChangesDir))
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, beside.Close()) }()
 	// To a role that may not list, S3 answers 403 for a missing file. A real refusal shows when the whole model is copied.
 	if err := fetchFile(ctx, beside, dir, ChangesName); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 		return nil, ErrNoChanges

@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/table"
+	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -83,10 +83,6 @@ func open(allowlist *bucket.Allowlist, dir string, other *Artifact, lazily bool)
 // makeTables adds the tables, without their files.
 func (a *Artifact) makeTables() (err error) {
 	m := a.Manifest
-	var factors []table.Factor
-	for _, f := range m.Factors {
-		factors = append(factors, table.Factor{From: f.From, Rate: f.Rate})
-	}
 	for i, d := range m.Tables {
 		t := &tableFile{schema: d.Schema, precision: m.PrecisionOf(i), updates: m.Updates}
 		a.tables = append(a.tables, t)
@@ -96,7 +92,7 @@ func (a *Artifact) makeTables() (err error) {
 		if t.absent, err = table.New(d.Schema, m.Seed); err != nil {
 			return damaged("%w", err)
 		}
-		t.absent.SetNow(m.Updates, factors)
+		t.absent.SetNow(m.Updates, m.Factors)
 	}
 	return nil
 }
@@ -137,10 +133,7 @@ func (a *Artifact) Close() error {
 		errs = append(errs, t.release())
 	}
 	a.tables = nil
-	if a.temporary != "" {
-		errs = append(errs, os.RemoveAll(a.temporary))
-	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, a.Unlink())...)
 }
 
 // Pull fills the values of rows, and of the dense tensors that are not nil, by id.
@@ -367,12 +360,10 @@ func (t *tableFile) read(i int, b *rowBatch) (err error) {
 	if err != nil {
 		return err
 	}
-	keys, columns := arrow.Uint64Traits.CastFromBytes(buffers[0]), buffers[1:]
-	n, width := len(keys), t.schema.Width()
-	b.keys, b.values = slices.Grow(b.keys[:0], n)[:n], slices.Grow(b.values[:0], n*width)[:n*width]
-	for j, k := range keys {
-		b.keys[j] = shard.Key(k)
-	}
+	columns := buffers[1:]
+	n, width := len(buffers[0])/8, t.schema.Width()
+	b.keys, b.values = resized(b.keys, n), resized(b.values, n*width)
+	copy(wire.Bytes(b.keys), buffers[0])
 	for j := range n {
 		t.decode(b.values[j*width:], storedRow{columns, j})
 	}

@@ -80,7 +80,7 @@ func Withdraw(ctx context.Context, place, name, instead string) error {
 	if err := errors.Join(checkName(name), checkName(instead)); err != nil {
 		return err
 	}
-	if err := writeSmall(ctx, place, WithdrawnDir+"/"+name, instead+"\n"); err != nil {
+	if err := checkpoint.WriteFileAt(ctx, place, WithdrawnDir+"/"+name, []byte(instead+"\n")); err != nil {
 		return err
 	}
 	if err := withdrawDescendants(ctx, place, name, instead); err != nil {
@@ -105,7 +105,7 @@ func Restore(ctx context.Context, place, name string) error {
 			err = b.Delete(ctx, WithdrawnDir+"/"+e.Name)
 		}
 	}
-	if err := errors.Join(err, b.Close()); err != nil {
+	if err != nil {
 		return err
 	}
 	return MoveNewest(ctx, place, func(current string) (string, error) {
@@ -200,7 +200,6 @@ func Models(ctx context.Context, place string) (names []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer b.Close() // read only
 	files, err := b.List(ctx, "")
 	for _, file := range files {
 		if name, ok := strings.CutSuffix(file, "/"+ManifestName); ok && checkName(name) == nil {
@@ -309,28 +308,14 @@ func readSmall(ctx context.Context, place, file string, most int64) ([]byte, err
 	if err != nil {
 		return nil, err
 	}
-	defer b.Close() // read only
 	r, err := b.Open(ctx, file)
 	if err != nil {
 		return nil, err
 	}
-	defer r.Close() // likewise
+	defer r.Close() // read only
 	text, err := io.ReadAll(io.LimitReader(r, most))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", checkpoint.Join(place, file), err)
 	}
 	return text, nil
-}
-
-// writeSmall replaces a file of a store in one step.
-func writeSmall(ctx context.Context, place, file, text string) error {
-	b, err := checkpoint.Open(ctx, place)
-	if err != nil {
-		return err
-	}
-	err = b.Create(ctx, file, func(w io.Writer) error {
-		_, err := io.WriteString(w, text)
-		return err
-	})
-	return errors.Join(err, b.Close())
 }

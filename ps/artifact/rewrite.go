@@ -5,7 +5,6 @@ import (
 	"os"
 
 	"github.com/fathom-train/fathom/ps/fsm"
-	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -41,9 +40,7 @@ func (w written) Head(context.Context) (Head, error) {
 	for _, t := range m.Tables {
 		h.Schema.Tables = append(h.Schema.Tables, t.Schema)
 	}
-	for _, f := range m.Factors {
-		h.Factors = append(h.Factors, table.Factor{From: f.From, Rate: f.Rate})
-	}
+	h.Factors = m.Factors
 	return h, nil
 }
 

@@ -136,12 +136,8 @@ type tableWriter struct {
 	index *indexWriter
 }
 
-func newTableWriter(dir string, s table.Schema, precision string) (*tableWriter, error) {
-	return newRowWriter(dir, "table", s, precision)
-}
-
-// newRowWriter is newTableWriter for a file whose name begins with a word.
-func newRowWriter(dir, word string, s table.Schema, precision string) (*tableWriter, error) {
+// newTableWriter begins the file of a table. Its name begins with word.
+func newTableWriter(dir, word string, s table.Schema, precision string) (*tableWriter, error) {
 	f, err := createSummed(dir, fmt.Sprintf("%s-%04d.arrow", word, s.ID))
 	if err != nil {
 		return nil, err

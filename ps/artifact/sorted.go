@@ -11,11 +11,9 @@ import (
 	"io"
 	"math"
 	"slices"
-	"unsafe"
-
-	"github.com/apache/arrow/go/v17/arrow"
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -88,38 +86,21 @@ type frameWriter struct {
 }
 
 func (w *frameWriter) endTable() error {
-	var b rowBatch
-	flush := func() error {
-		defer func() { b.keys, b.values = b.keys[:0], b.values[:0] }()
-		return w.frame(uint32(w.at), b.keys, b.values)
-	}
-	most := batchRows(w.rows.width)
-	err := w.rows.finish(func(k shard.Key, row []float32) error {
-		b.keys, b.values = append(b.keys, k), append(b.values, row...)
-		if len(b.keys) < most {
-			return nil
-		}
-		return flush()
+	err := inBatches(w.rows.width, w.rows.finish, func(keys []shard.Key, weights []float32) error {
+		return w.frame(uint32(w.at), keys, weights)
 	})
-	if err == nil && len(b.keys) > 0 {
-		err = flush()
-	}
 	return errors.Join(err, w.rows.close())
 }
 
 func (w *frameWriter) frame(what uint32, keys []shard.Key, weights []float32) error {
 	head := []uint32{what, uint32(len(keys)), uint32(len(weights))}
-	for _, b := range [][]byte{arrow.Uint32Traits.CastToBytes(head), keyBytes(keys), arrow.Float32Traits.CastToBytes(weights)} {
+	for _, b := range [][]byte{wire.Bytes(head), wire.Bytes(keys), wire.Bytes(weights)} {
 		w.sum = crc32.Update(w.sum, castagnoli, b)
 		if _, err := w.to.Write(b); err != nil {
 			return err
 		}
 	}
 	return binary.Write(w.to, binary.LittleEndian, w.sum)
-}
-
-func keyBytes(keys []shard.Key) []byte {
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(keys))), 8*len(keys))
 }
 
 // FromSorted is FromCheckpoint for a checkpoint none of whose ranges is Unsorted.
@@ -172,7 +153,7 @@ func (r *frameReader) next() (what uint32, err error) {
 		}
 	}
 	var head [3]uint32
-	read(arrow.Uint32Traits.CastToBytes(head[:]))
+	read(wire.Bytes(head[:]))
 	most := uint32(batchBytes)
 	if head[0] >= tensorFrame && head[1] == 0 {
 		most = tensorFloatsMax
@@ -181,8 +162,8 @@ func (r *frameReader) next() (what uint32, err error) {
 		return 0, errors.New("a frame is too long")
 	}
 	r.keys, r.values = resized(r.keys, int(head[1])), resized(r.values, int(head[2]))
-	read(keyBytes(r.keys))
-	read(arrow.Float32Traits.CastToBytes(r.values))
+	read(wire.Bytes(r.keys))
+	read(wire.Bytes(r.values))
 	var sum uint32
 	if err == nil {
 		err = binary.Read(r.from, binary.LittleEndian, &sum)

@@ -153,7 +153,6 @@ type live struct {
 	version uint64
 	tensors []Tensor
 	tables  int
-	sorted  bool
 }
 
 func (l *live) Shards() int { return len(l.routes) }
@@ -164,23 +163,19 @@ func (l *live) Head(ctx context.Context) (Head, error) {
 		return Head{}, err
 	}
 	l.tables = len(schema.Tables)
-	l.sorted, err = l.sort(ctx)
-	return trained(Head{Version: l.version, Schema: schema, Factors: factors, Sorted: l.sorted}), err
+	return trained(Head{Version: l.version, Schema: schema, Factors: factors, Sorted: true}), l.sort(ctx)
 }
 
-// sort has all shards sort their keys at the same time, several tables each, and reports whether all can.
-func (l *live) sort(ctx context.Context) (bool, error) {
-	able := make([]bool, l.tables*len(l.routes))
+// sort has all shards sort their keys at the same time, several tables each.
+func (l *live) sort(ctx context.Context) error {
 	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(tablesAtOnce * max(1, len(l.routes)))
-	for n := range able {
-		all.Go(func() (err error) {
-			able[n], err = l.client.Sort(ctx, n%len(l.routes), l.version, uint16(n/len(l.routes)))
-			return err
-		})
+	for table := range uint16(l.tables) {
+		for i := range l.routes {
+			all.Go(func() error { return l.client.Sort(ctx, i, l.version, table) })
+		}
 	}
-	err := all.Wait()
-	return l.tables > 0 && !slices.Contains(able, false), err
+	return all.Wait()
 }
 
 // tablesAtOnce is how many tables a shard is asked for at a time.
@@ -205,7 +200,7 @@ func (l *live) readTables(ctx context.Context, i int, rows func(int, []shard.Key
 			scans = append(scans, s)
 			running.Go(func() {
 				defer close(s.parts)
-				s.err = l.client.ScanBy(ctx, l.sorted, i, l.version, id, func(keys []shard.Key, weights []float32) error {
+				s.err = l.client.ScanBy(ctx, true, i, l.version, id, func(keys []shard.Key, weights []float32) error {
 					select {
 					case s.parts <- rowBatch{keys: slices.Clone(keys), values: slices.Clone(weights)}:
 						return nil

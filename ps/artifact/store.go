@@ -18,12 +18,7 @@ func Store(ctx context.Context, dir, location string) (err error) {
 	if err != nil {
 		return err
 	}
-	b, err := checkpoint.Open(ctx, location)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, b.Close()) }()
-	return storeFiles(ctx, b, dir, m.files(), ManifestName)
+	return checkpoint.With(ctx, location, func(b checkpoint.Bucket) error { return storeFiles(ctx, b, dir, m.files(), ManifestName) })
 }
 
 // Link gives the files of the artifact in a directory further names in another one, which must not exist and is there
@@ -42,11 +37,7 @@ func Link(dir, to string) error {
 				return err
 			}
 		}
-		text, err := m.encode()
-		if err == nil {
-			_, err = writeFile(temporary, ManifestName, text)
-		}
-		return err
+		return m.writeTo(temporary)
 	})
 }
 

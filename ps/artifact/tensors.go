@@ -2,13 +2,15 @@ package artifact
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"slices"
+
+	"github.com/fathom-train/fathom/ps/wire"
 )
 
 // The dense tensors are a safetensors file: the length of a header (u64), the
@@ -74,16 +76,9 @@ func writeTensors(w io.Writer, tensors []Tensor, values [][]float32, inInt8 bool
 	if _, err := w.Write(append(binary.LittleEndian.AppendUint64(nil, uint64(h.Len())), h.Bytes()...)); err != nil {
 		return err
 	}
-	var b []byte
 	for _, v := range floats {
-		for ; len(v) > 0; v = v[min(len(v), 1<<14):] {
-			b = b[:0]
-			for _, x := range v[:min(len(v), 1<<14)] {
-				b = binary.LittleEndian.AppendUint32(b, math.Float32bits(x))
-			}
-			if _, err := w.Write(b); err != nil {
-				return err
-			}
+		if _, err := w.Write(wire.Bytes(v)); err != nil {
+			return err
 		}
 	}
 	_, err := w.Write(append(scales, codes...))
@@ -131,9 +126,7 @@ func parseTensors(b []byte, tensors []Tensor) ([][]float32, error) {
 			continue
 		}
 		values[i] = make([]float32, len(part)/4)
-		for j := range values[i] {
-			values[i][j] = math.Float32frombits(binary.LittleEndian.Uint32(part[4*j:]))
-		}
+		copy(wire.Bytes(values[i]), part)
 	}
 	return values, nil
 }
@@ -193,7 +186,7 @@ func checkOffsets(headers map[string]tensorHeader, size int64) error {
 		}
 		spans = append(spans, h.Offsets)
 	}
-	slices.SortFunc(spans, func(a, b [2]int64) int { return int(min(1, max(-1, a[0]-b[0]))) })
+	slices.SortFunc(spans, func(a, b [2]int64) int { return cmp.Compare(a[0], b[0]) })
 	at := int64(0)
 	for _, s := range spans {
 		if s[0] != at {

@@ -49,12 +49,11 @@ func fetchVerified(ctx context.Context, location string, f File, to io.Writer) e
 	if err != nil {
 		return err
 	}
-	defer b.Close() // read only
 	from, err := b.Open(ctx, f.Name)
 	if err != nil {
 		return err
 	}
-	defer from.Close() // likewise
+	defer from.Close() // read only
 	return f.compare(io.TeeReader(from, to))
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -154,7 +155,7 @@ func (w *writer) write(ctx context.Context, src Source) (*Manifest, error) {
 		if int(s.ID) != i {
 			return nil, fmt.Errorf("table number %d has the id %d", i, s.ID)
 		}
-		t, err := newRowWriter(w.dir, word, s, w.about.PrecisionOf(i))
+		t, err := newTableWriter(w.dir, word, s, w.about.PrecisionOf(i))
 		if err != nil {
 			return nil, err
 		}
@@ -164,17 +165,14 @@ func (w *writer) write(ctx context.Context, src Source) (*Manifest, error) {
 		return nil, err
 	}
 	m := &Manifest{Format: format, About: w.about, KeyFunction: KeyFunction, Step: head.Version,
-		Updates: head.Version - head.Schema.Base, Seed: head.Schema.Seed}
-	for _, f := range head.Factors {
-		m.Factors = append(m.Factors, Factor{f.From, f.Rate})
-	}
+		Updates: head.Version - head.Schema.Base, Seed: head.Schema.Seed, Factors: head.Factors}
 	if m.Tables, err = w.finishTables(inc); err != nil {
 		return nil, err
 	}
 	if m.Dense, err = w.tensors(); err != nil {
 		return nil, err
 	}
-	return m, w.manifest(m)
+	return m, m.writeTo(w.dir)
 }
 
 // finishTables ends their files side by side, because each waits for the disk. inc is nil unless the artifact is incremental.
@@ -230,45 +228,48 @@ func (w *writer) tensors() (File, error) {
 			return File{}, damaged("no shard has dense tensor %q", w.about.Tensors[i].Name)
 		}
 	}
-	f, err := createSummed(w.dir, "dense.safetensors")
+	return createWith(w.dir, "dense.safetensors", func(to io.Writer) error { return writeTensors(to, w.about.Tensors, w.dense, w.int8) })
+}
+
+// writeTo writes the manifest, which is the last file of an artifact.
+func (m *Manifest) writeTo(dir string) error {
+	text, err := m.encode()
+	if err != nil {
+		return err
+	}
+	_, err = writeFile(dir, ManifestName, text)
+	return err
+}
+
+// createWith writes a whole file, makes it durable and describes it.
+func createWith(dir, name string, write func(io.Writer) error) (File, error) {
+	f, err := createSummed(dir, name)
 	if err != nil {
 		return File{}, err
 	}
-	if err := writeTensors(f, w.about.Tensors, w.dense, w.int8); err != nil {
+	if err := write(f); err != nil {
 		return File{}, errors.Join(err, f.Close())
 	}
 	return f.finish()
 }
 
-// manifest is written last.
-func (w *writer) manifest(m *Manifest) error {
-	text, err := m.encode()
-	if err != nil {
-		return err
-	}
-	_, err = writeFile(w.dir, ManifestName, text)
-	return err
-}
-
-// writeFile writes a whole file.
+// writeFile is createWith for content that is at hand.
 func writeFile(dir, name string, parts ...[]byte) (File, error) {
-	f, err := createSummed(dir, name)
-	if err != nil {
-		return File{}, err
-	}
-	for _, part := range parts {
-		if _, err := f.Write(part); err != nil {
-			return File{}, errors.Join(err, f.Close())
+	return createWith(dir, name, func(to io.Writer) error {
+		for _, part := range parts {
+			if _, err := to.Write(part); err != nil {
+				return err
+			}
 		}
-	}
-	return f.finish()
+		return nil
+	})
 }
 
 // close lets go of what an error left open; the files that finish has closed
 // already are none of it.
 func (w *writer) close() error {
 	for _, t := range w.tables {
-		if err := t.file.Close(); err != nil && !errors.Is(err, os.ErrClosed) {
+		if err := closed(t.file); err != nil {
 			return err
 		}
 	}

@@ -53,7 +53,6 @@ func TestLargeFilesHaveLargerParts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer b.Close()
 	for _, c := range []struct{ said, want int64 }{{0, 3}, {100 << 30, 1}} { // parts of 8 MiB, and of 20 MiB and more
 		parts.Store(0)
 		err := CreateSized(t.Context(), b, "shard", uint64(c.said), func(w io.Writer) error {
@@ -79,7 +78,6 @@ func TestBuckets(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer b.Close()
 			put := func(name, text string, fail error) error {
 				return b.Create(ctx, name, func(w io.Writer) error {
 					_, err := io.WriteString(w, text)

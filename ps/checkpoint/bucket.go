@@ -26,7 +26,6 @@ type Bucket interface {
 	List(ctx context.Context, folder string) ([]string, error)
 	// Delete removes a file; one that is not there is no error.
 	Delete(ctx context.Context, name string) error
-	Close() error
 }
 
 // Open opens the bucket at a path or URL. A path or file:// is a directory of
@@ -46,13 +45,21 @@ func Open(ctx context.Context, location string) (Bucket, error) {
 	return openObject(ctx, l)
 }
 
+// With calls f with the bucket at a location.
+func With(ctx context.Context, location string, f func(Bucket) error) error {
+	b, err := Open(ctx, location)
+	if err != nil {
+		return err
+	}
+	return f(b)
+}
+
 // Modified returns when a file below a location was last written.
 func Modified(ctx context.Context, location, name string) (time.Time, error) {
 	b, err := Open(ctx, location)
 	if err != nil {
 		return time.Time{}, err
 	}
-	defer b.Close() // read only
 	if o, ok := b.(object); ok {
 		return o.store.Modified(ctx, o.prefix+name)
 	}
@@ -111,9 +118,6 @@ func Split(location string, n int) (above, name string) {
 		}
 		name = path.Join(rest[i+1:], name)
 		rest = rest[:max(i, 1)]
-		if i > 0 {
-			rest = rest[:i]
-		}
 	}
 	return rest + settings, name
 }
@@ -126,8 +130,21 @@ func ReadFile(ctx context.Context, location, name string) ([]byte, error) {
 	}
 	r, err := b.Open(ctx, name)
 	if err != nil {
-		return nil, errors.Join(err, b.Close())
+		return nil, err
 	}
 	text, err := io.ReadAll(r)
-	return text, errors.Join(err, r.Close(), b.Close())
+	return text, errors.Join(err, r.Close())
+}
+
+// WriteFile is Bucket.Create for a file whose content is at hand.
+func WriteFile(ctx context.Context, b Bucket, name string, content []byte) error {
+	return b.Create(ctx, name, func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	})
+}
+
+// WriteFileAt is WriteFile for the bucket at a location.
+func WriteFileAt(ctx context.Context, location, name string, content []byte) error {
+	return With(ctx, location, func(b Bucket) error { return WriteFile(ctx, b, name, content) })
 }

@@ -196,5 +196,3 @@ func (d directory) Delete(ctx context.Context, name string) error {
 	}
 	return nil
 }
-
-func (d directory) Close() error { return nil }

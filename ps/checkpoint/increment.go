@@ -98,7 +98,7 @@ func ReadChain(ctx context.Context, b Bucket, f File, read func(files []io.Reade
 	return read(files)
 }
 
-// baseDirectory is the bucket two folders above that of a checkpoint. It needs no Close.
+// baseDirectory is the bucket two folders above that of a checkpoint.
 func baseDirectory(b Bucket) (Bucket, error) {
 	switch b := b.(type) {
 	case directory:

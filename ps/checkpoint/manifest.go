@@ -295,10 +295,7 @@ func Commit(ctx context.Context, b Bucket, m *Manifest) error {
 	if _, err := DecodeManifest(name, text); err != nil {
 		return fmt.Errorf("BUG: the manifest cannot be read back: %w", err)
 	}
-	return b.Create(ctx, name, func(w io.Writer) error {
-		_, err := w.Write(text)
-		return err
-	})
+	return WriteFile(ctx, b, name, text)
 }
 
 // ErrNone says that there is no checkpoint of that name.
@@ -313,6 +310,16 @@ func ReadManifest(ctx context.Context, b Bucket, name string) (*Manifest, error)
 		return nil, err
 	}
 	return DecodeManifest(file, bytes.TrimSpace(text))
+}
+
+// OpenManifest opens the folder of one checkpoint, and reads its manifest.
+func OpenManifest(ctx context.Context, location string) (Bucket, *Manifest, error) {
+	b, err := Open(ctx, location)
+	if err != nil {
+		return nil, nil, err
+	}
+	m, err := ReadManifest(ctx, b, "")
+	return b, m, err
 }
 
 // readText reads a manifest's file.

@@ -109,6 +109,3 @@ func (o object) contents(ctx context.Context, folder string) (files, folders []s
 func (o object) Delete(ctx context.Context, name string) error {
 	return o.store.Delete(ctx, o.prefix+name)
 }
-
-// Close does nothing: the store's client serves the whole process.
-func (o object) Close() error { return nil }

@@ -2,7 +2,6 @@ package checkpoint
 
 import (
 	"context"
-	"io"
 	"path"
 	"strings"
 )
@@ -13,10 +12,7 @@ const pinName = "pinned"
 
 // Pin makes Prune, Retire and Delete leave a checkpoint alone.
 func Pin(ctx context.Context, b Bucket, name string) error {
-	return b.Create(ctx, path.Join(name, pinName), func(w io.Writer) error {
-		_, err := io.WriteString(w, "This checkpoint stays until somebody deletes it with fathom checkpoint delete.\n")
-		return err
-	})
+	return WriteFile(ctx, b, path.Join(name, pinName), []byte("This checkpoint stays until somebody deletes it with fathom checkpoint delete.\n"))
 }
 
 // Unpin undoes Pin. The checkpoint need not be pinned.

@@ -13,7 +13,6 @@ func TestAPinnedCheckpointStaysWithItsBases(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer b.Close()
 	full := commit(t, b, 1)
 	pinned := extend(t, b, full)
 	needed := slices.DeleteFunc(names(t, b), func(name string) bool {

@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"context"
 	"errors"
-	"io"
 
 	"github.com/fathom-train/fathom/ps/bucket"
 )
@@ -15,10 +14,7 @@ const tryName = ".fathom-writes-here"
 // Try fails unless files can be written to the bucket. It leaves nothing behind where
 // files may be deleted, too.
 func Try(ctx context.Context, b Bucket) error {
-	err := b.Create(ctx, tryName, func(w io.Writer) error {
-		_, err := io.WriteString(w, "fathom tried whether it may write checkpoints here\n")
-		return err
-	})
+	err := WriteFile(ctx, b, tryName, []byte("fathom tried whether it may write checkpoints here\n"))
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,6 @@ func update(ctx context.Context, location, name string, change func(func([]byte)
 	if err != nil {
 		return err
 	}
-	defer b.Close() // it holds nothing
 	o, remote := b.(object)
 	if !remote {
 		unlock, err := b.(directory).lock(ctx, name, apart)

@@ -46,7 +46,6 @@ func (v *Verifier) Verify(ctx context.Context, location string) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, b.Close()) }()
 	m, err := ReadManifest(ctx, b, name)
 	if err != nil {
 		return err
@@ -81,7 +80,6 @@ func (v *Verifier) Damaged(ctx context.Context, location string, files []Base) (
 	if err != nil {
 		return nil, err
 	}
-	defer b.Close() // read only
 	stamps, err := stampsOf(ctx, b)
 	if err != nil {
 		return nil, err

@@ -142,10 +142,6 @@ type request struct {
 	reply  []byte // memory for the answer, where the transport has a use for it
 }
 
-func newClient(run uint64, t transport) *Client {
-	return &Client{run: run, transport: t}
-}
-
 func (c *Client) current() []Route {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

@@ -14,7 +14,7 @@ import (
 // the whole path but the network and raft, for tests and one-process runs.
 func NewLocal(run uint64, routes []Route, states []*fsm.State) *Client {
 	l := &local{routes: routes, states: states, applied: make([]chan uint64, len(states)), relays: make([]relay.Relay, len(states))}
-	c := newClient(run, l)
+	c := &Client{run: run, transport: l}
 	for i := range l.applied {
 		l.applied[i] = make(chan uint64, 1)
 		l.applied[i] <- 0
@@ -46,28 +46,34 @@ func (l *local) pull(ctx context.Context, i int, buf *request) (reply []byte, re
 // release does nothing: the memory belongs to the request.
 func (l *local) release([]byte) {}
 
-func (l *local) read(ctx context.Context, i int, req *wire.PullRequest, memory []byte) ([]byte, error) {
+func (l *local) read(ctx context.Context, i int, req *wire.PullRequest, memory []byte) (reply []byte, err error) {
+	err = l.await(ctx, i, func(state *fsm.State) error {
+		n, err := state.Floats(req)
+		if err != nil {
+			return err
+		}
+		var values []float32
+		reply, values = wire.NewPullReply(memory, req.Version, n)
+		return state.Lookup(req.Version, req, values)
+	})
+	return reply, err
+}
+
+// await calls read whenever shard i has changed, until the shard has reached what read asks for.
+func (l *local) await(ctx context.Context, i int, read func(*fsm.State) error) error {
 	state := l.states[i]
 	for {
 		changed := state.Changed()
-		n, err := state.Floats(req)
-		if err != nil {
-			return nil, err
-		}
-		reply, values := wire.NewPullReply(memory, req.Version, n)
-		err = state.Lookup(req.Version, req, values)
-		switch {
-		case err == nil:
-			return reply, nil
+		switch err := read(state); {
 		case errors.Is(err, fsm.ErrVersionGone):
 			v, _ := state.Version()
-			return nil, &GoneError{Shard: l.routes[i].Shard, Version: v}
+			return &GoneError{Shard: l.routes[i].Shard, Version: v}
 		case !errors.Is(err, fsm.ErrNotReached):
-			return nil, err
+			return err
 		}
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return ctx.Err()
 		case <-changed:
 		}
 	}

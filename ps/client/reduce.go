@@ -103,22 +103,10 @@ func (r *remote) partial(ctx context.Context, i int, req *proto.PartialRequest) 
 }
 
 func (l *local) partial(ctx context.Context, i int, req *proto.PartialRequest) (*proto.PartialReply, error) {
-	for {
-		changed := l.states[i].Changed()
-		p, err := l.states[i].Partial(req.GetRun(), req.GetStep(), int(req.GetRound()))
-		switch {
-		case err == nil:
-			return &proto.PartialReply{Rounds: uint32(p.Rounds), Known: p.Totals != nil, Totals: p.Totals, Sums: p.Words()}, nil
-		case errors.Is(err, fsm.ErrVersionGone):
-			v, _ := l.states[i].Version()
-			return nil, &GoneError{Shard: l.routes[i].Shard, Version: v}
-		case !errors.Is(err, fsm.ErrNotReached):
-			return nil, err
-		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-changed:
-		}
-	}
+	var p fsm.Partial
+	err := l.await(ctx, i, func(state *fsm.State) (err error) {
+		p, err = state.Partial(req.GetRun(), req.GetStep(), int(req.GetRound()))
+		return err
+	})
+	return &proto.PartialReply{Rounds: uint32(p.Rounds), Known: p.Totals != nil, Totals: p.Totals, Sums: p.Words()}, err
 }

@@ -16,7 +16,6 @@ import (
 
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/fsm"
-	"github.com/fathom-train/fathom/ps/internal/relay"
 	"github.com/fathom-train/fathom/ps/wire"
 )
 
@@ -344,7 +343,7 @@ func (r *Relays) each(ctx context.Context, head *proto.RelayRequest, dense [][]f
 }
 
 func memoryOf(dense [][]float32, p *proto.RelayPiece) []byte {
-	return relay.Bytes(dense[p.Tensor][p.Offset:][:p.Words])
+	return wire.Bytes(dense[p.Tensor][p.Offset:][:p.Words])
 }
 
 // offer hands tensors to the relays; again, only to those that say that they lack them.

@@ -26,7 +26,7 @@ const (
 // added to those of every connection.
 func Dial(job string, run uint64, options ...grpc.DialOption) *Client {
 	r := &remote{job: job, options: options, peers: map[string]*peer{}, leaders: map[int]int{}, reading: map[int]*readers{}, asking: map[*leaderCall]bool{}}
-	c := newClient(run, r)
+	c := &Client{run: run, transport: r}
 	r.client = c
 	return c
 }
@@ -163,13 +163,10 @@ func (r *remote) invoke(ctx context.Context, route Route, i, place int, method s
 	defer cancel()
 	err = conn.Invoke(attempt, method, req, reply)
 	r.end(l, err, ctx.Err() != nil)
-	if err != nil && ctx.Err() != nil {
-		return err // it says nothing about the member
+	if err == nil || ctx.Err() != nil { // a call that was given up says nothing about the member
+		return err
 	}
-	if err != nil {
-		return r.judge(route, i, place, err)
-	}
-	return nil
+	return r.judge(route, i, place, err)
 }
 
 // judge turns a failed answer into what to do next: it points the shard at

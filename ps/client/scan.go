@@ -21,14 +21,14 @@ func (c *Client) Scan(ctx context.Context, i int, version uint64, table uint16, 
 	return c.ScanBy(ctx, false, i, version, table, f)
 }
 
-// Sort has shard i prepare a table for ScanBy, and reports whether its server can.
-func (c *Client) Sort(ctx context.Context, i int, version uint64, table uint16) (bool, error) {
+// Sort has shard i prepare a table for ScanBy.
+func (c *Client) Sort(ctx context.Context, i int, version uint64, table uint16) error {
 	id := c.current()[i].Shard
-	reply, err := c.transport.scan(ctx, i, &proto.ScanRequest{Run: c.run, Shard: uint32(id), Version: version, Table: uint32(table), Rows: 1, Sorted: true})
+	_, err := c.transport.scan(ctx, i, &proto.ScanRequest{Run: c.run, Shard: uint32(id), Version: version, Table: uint32(table), Rows: 1, Sorted: true})
 	if err != nil {
-		return false, fmt.Errorf("sort table %d of shard %d at version %d: %w", table, id, version, err)
+		return fmt.Errorf("sort table %d of shard %d at version %d: %w", table, id, version, err)
 	}
-	return reply.GetSorted(), nil
+	return nil
 }
 
 // ScanBy is Scan, but with byKey the rows come by ascending key.
@@ -44,9 +44,6 @@ func (c *Client) ScanBy(ctx context.Context, byKey bool, i int, version uint64, 
 	ask := func(from uint64) {
 		req := &proto.ScanRequest{Run: c.run, Shard: uint32(route.Shard), Version: version, Table: uint32(table), From: from, Rows: scanRows, Sorted: byKey}
 		reply, err := c.transport.scan(ctx, i, req)
-		if err == nil && reply.GetSorted() != byKey {
-			err = errors.New("its servers have different versions of fathom: try again when all are upgraded")
-		}
 		answers <- answer{reply, err}
 	}
 	go ask(0)
@@ -111,14 +108,14 @@ func (l *local) scan(_ context.Context, i int, req *proto.ScanRequest) (*proto.S
 		schema, factors, err := l.states[i].Describe(req.GetRun())
 		return &proto.ScanReply{Schema: schema, Factors: factors}, err
 	}
-	keys, weights, total, err := l.states[i].ScanBy(req.GetSorted(), req.GetRun(), req.GetVersion(), uint16(req.GetTable()), int(req.GetFrom()), int(req.GetRows()))
+	keys, weights, total, err := l.states[i].Scan(req.GetSorted(), req.GetRun(), req.GetVersion(), uint16(req.GetTable()), int(req.GetFrom()), int(req.GetRows()))
 	if errors.Is(err, fsm.ErrVersionGone) {
 		err = errors.Join(err, ErrVersionGone)
 	}
 	if err != nil {
 		return nil, err
 	}
-	reply := &proto.ScanReply{Total: uint64(total), Weights: weights, Sorted: req.GetSorted()}
+	reply := &proto.ScanReply{Total: uint64(total), Weights: weights}
 	for _, k := range keys {
 		reply.Keys = append(reply.Keys, uint64(k))
 	}

@@ -85,12 +85,8 @@ func (s *summands) branch() (wire.PushID, error) {
 
 // writeTensor writes the sum of a tensor's gradients, which are so many floats, part by part.
 func (g *merge) writeTensor(out *wire.PushWriter, t *DenseTensor, size int, of *summands) {
-	room := out.Dense
-	if t.BF16 {
-		room = out.DenseBF16
-	}
 	for at := 0; at < size; {
-		part := room(t.ID, at, size-at)
+		part := out.Dense(t.ID, t.BF16, at, size-at)
 		g.addTensor(t, at, part, of.first, of.of)
 		at += len(part)
 	}

@@ -31,7 +31,7 @@ func (s *State) Apply(index uint64, cmd []byte) Result {
 		return s.configure(index, cmd)
 	}
 	s.recycle(c)
-	return s.answer(index, Result{Status: Invalid, Err: fmt.Errorf("%w: %w", ErrInvalid, err)})
+	return s.invalid(index, err)
 }
 
 // answer ends a command that changes nothing but the index.
@@ -45,19 +45,22 @@ func (s *State) answer(index uint64, r Result) Result {
 	return r
 }
 
+// invalid ends a command that is malformed.
+func (s *State) invalid(index uint64, err error) Result {
+	return s.answer(index, Result{Status: Invalid, Err: fmt.Errorf("%w: %w", ErrInvalid, err)})
+}
+
 func (s *State) configure(index uint64, cmd []byte) Result {
 	b, err := wire.ParseConfigure(cmd)
 	if err != nil {
-		return s.answer(index, Result{Status: Invalid, Err: fmt.Errorf("%w: %w", ErrInvalid, err)})
+		return s.invalid(index, err)
 	}
 	schema, err := ParseSchema(b)
-	if err != nil {
-		return s.answer(index, Result{Status: Invalid, Err: fmt.Errorf("%w: %w", ErrInvalid, err)})
+	if err == nil {
+		b, err = MarshalSchema(schema) // compared in the canonical form, so that white space does not count
 	}
-	// Compared in the canonical form, so that white space does not count.
-	b, err = MarshalSchema(schema)
 	if err != nil {
-		return s.answer(index, Result{Status: Invalid, Err: fmt.Errorf("%w: %w", ErrInvalid, err)})
+		return s.invalid(index, err)
 	}
 	if s.model != nil {
 		if bytes.Equal(b, s.model.schemaBytes) {
@@ -75,14 +78,10 @@ func (s *State) configure(index uint64, cmd []byte) Result {
 	}
 	m, err := newModel(schema, b)
 	if err != nil {
-		return s.answer(index, Result{Status: Invalid, Err: fmt.Errorf("%w: %w", ErrInvalid, err)})
+		return s.invalid(index, err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.model, s.applied = m, index
 	m.note()
-	s.serveCapture()
-	s.notify()
+	s.replace(m, index)
 	return Result{Status: Accepted, Complete: true}
 }
 

@@ -245,7 +245,7 @@ func TestCheckpointGolden(t *testing.T) {
 		t.Fatal(err)
 	}
 	row := binary.LittleEndian.AppendUint64(nil, 0x0102030405060708)
-	row = append(row, bytesOf([]float32{1, -2, 0.5, 0})...)
+	row = append(row, wire.Bytes([]float32{1, -2, 0.5, 0})...)
 	if err := l.rows(l.model.tables[0].table, row); err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"io"
 	"iter"
 
-	"github.com/fathom-train/fathom/ps/table"
+	"github.com/fathom-train/fathom/ps/wire"
 )
 
 // Drain is TakeOver for a job with any tables, as in the final stage of a model whose rows were updated at every step. The rows
@@ -36,12 +36,8 @@ func (builder *WarmStartBuilder) Drain(ctx context.Context, from *State) error {
 
 // drain yields the rows and the tensors in the order of a checkpoint file.
 func (m *model) drain(yield func(checkpointPart) bool) {
-	tables := make([]*table.Table, 2*len(m.tables))
-	for i, t := range m.tables {
-		tables[i] = t.table
-		tables[len(m.tables)+i] = t.table.Waiting()
-	}
-	for which, t := range tables {
+	for which := range 2 * len(m.tables) {
+		t := m.rowsOf(which)
 		if t == nil {
 			continue
 		}
@@ -52,7 +48,7 @@ func (m *model) drain(yield func(checkpointPart) bool) {
 		}
 	}
 	for which, d := range m.dense {
-		if !yield(checkpointPart{kind: blockDense, which: which, body: bytesOf(d.data)}) {
+		if !yield(checkpointPart{kind: blockDense, which: which, body: wire.Bytes(d.data)}) {
 			return
 		}
 	}

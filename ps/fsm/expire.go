@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/fathom-train/fathom/ps/table"
@@ -47,12 +48,7 @@ type goneRow struct {
 
 // merge adds rows that the image has not, so that its keys still ascend.
 func (t *imageTable) merge(rows []goneRow, width int) {
-	slices.SortFunc(rows, func(a, b goneRow) int {
-		if a.key < b.key {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(rows, func(a, b goneRow) int { return cmp.Compare(a.key, b.key) })
 	old, n := len(t.keys), len(t.keys)+len(rows)
 	t.keys, t.weights = slices.Grow(t.keys, len(rows))[:n], slices.Grow(t.weights, len(rows)*width)[:n*width]
 	for i, row := range slices.Backward(rows) { // in place, because under a budget rows leave in most steps

@@ -54,7 +54,7 @@ func (c *cutModel) counts() (all [][3]uint64) {
 func exactly(read map[[2]uint64][]float32) map[[2]uint64]string {
 	all := map[[2]uint64]string{}
 	for k, v := range read {
-		all[k] = string(bytesOf(v))
+		all[k] = string(wire.Bytes(v))
 	}
 	return all
 }

@@ -82,17 +82,6 @@ func (t *imageTable) overlay(dst []float32, keys []shard.Key, width int) {
 	}
 }
 
-func (img *image) size() int {
-	n := 0
-	for i := range img.tables {
-		n += 8*cap(img.tables[i].keys) + 4*cap(img.tables[i].weights)
-	}
-	for _, d := range img.dense {
-		n += 4 * cap(d)
-	}
-	return n
-}
-
 // nextImage returns an empty image of the current version, which the next step
 // fills, dropping the oldest one when there are enough; nil when none is kept.
 func (m *model) nextImage() *image {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/ps/table"
+	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -87,7 +88,7 @@ func (v *View) writeChanges(b *blockWriter) {
 		}
 		_, gone, _ := t.Changes()
 		for some := range slices.Chunk(gone, blockFloats) {
-			b.block(checkpointGone, i, bytesOf(some))
+			b.block(checkpointGone, i, wire.Bytes(some))
 		}
 	}
 }
@@ -218,7 +219,7 @@ func (ch *chain) current(p checkpointPart) ([]byte, error) {
 		}
 		old, _ := floatsOf(row[8:8+4*from.RowFloats()], from.RowFloats()) // the length is right
 		to.Continue(converted, from, old)
-		ch.block = append(append(ch.block, row[:8]...), bytesOf(converted)...)
+		ch.block = append(append(ch.block, row[:8]...), wire.Bytes(converted)...)
 	}
 	return ch.block, nil
 }

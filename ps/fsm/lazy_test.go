@@ -115,7 +115,7 @@ func testLazyRows(t *testing.T, schema Schema, steps uint64) {
 		}
 		if n == 1 {
 			want = SumHashes(hashes...)
-			_, weights, total, err := states[0].Scan(run, steps, 0, 0, 1000)
+			_, weights, total, err := states[0].Scan(false, run, steps, 0, 0, 1000)
 			if err != nil || total != 40 {
 				t.Fatalf("scan of %d rows: %v", total, err)
 			}

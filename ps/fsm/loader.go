@@ -20,8 +20,7 @@ import (
 //		err = l.Add(reader)
 //	state, err := l.Finish(1)
 type Loader struct {
-	model *model
-	keys  shard.Range
+	unfinished
 	dense []int // floats loaded of each tensor
 	files int
 }
@@ -37,7 +36,7 @@ func NewLoader(schema Schema, version uint64, keys shard.Range) (*Loader, error)
 		return nil, err
 	}
 	m.version = version
-	return &Loader{model: m, keys: keys, dense: make([]int, len(m.dense))}, nil
+	return &Loader{unfinished: unfinished{m, keys}, dense: make([]int, len(m.dense))}, nil
 }
 
 // ErrSchema says that a checkpoint is of a model with other tables.
@@ -103,7 +102,7 @@ func (l *Loader) part(h CheckpointHeader, p checkpointPart) error {
 	case blockImageRows:
 		// The files come in the order of their keys, so an image's rows ascend.
 		img := m.images[p.image]
-		return img.tables[p.which].loadRange(p.body, m.tables[p.which].before, l.keys)
+		return img.tables[p.which].load(p.body, m.tables[p.which].before, l.keys)
 	case blockImageDense:
 		i := m.tensorIndex(h.Schema.Dense[p.which].ID)
 		if i < 0 {
@@ -212,23 +211,28 @@ func (l *Loader) Finish(applied uint64) (*State, error) {
 			}
 		}
 	}
-	return begun(&l.model, applied), nil
+	return l.begin(applied), nil
 }
 
-// begun makes a state of a model, which it takes over.
-func begun(m **model, applied uint64) *State {
-	(*m).wake()
+// unfinished is the model of a shard while it is built.
+type unfinished struct {
+	model *model // nil once it is handed over
+	keys  shard.Range
+}
+
+// begin hands the model over to a new state.
+func (u *unfinished) begin(applied uint64) *State {
+	u.model.wake()
+	u.model.note()
 	s := New()
-	s.model, s.applied = *m, applied
-	s.model.note()
-	*m = nil
+	s.model, s.applied, u.model = u.model, applied, nil
 	return s
 }
 
 // Close gives the memory back unless Finish handed it over.
-func (l *Loader) Close() {
-	if l.model != nil {
-		l.model.close()
-		l.model = nil
+func (u *unfinished) Close() {
+	if u.model != nil {
+		u.model.close()
+		u.model = nil
 	}
 }

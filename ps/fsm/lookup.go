@@ -14,16 +14,14 @@ import (
 func (s *State) Floats(req *wire.PullRequest) (int, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if s.model == nil {
-		return 0, ErrUnconfigured
+	m, err := s.ofRun(req.Run)
+	if err != nil {
+		return 0, err
 	}
-	return s.model.floats(req)
+	return m.floats(req)
 }
 
 func (m *model) floats(req *wire.PullRequest) (int, error) {
-	if req.Run != m.schema.Run {
-		return 0, fmt.Errorf("%w: run %#x, the shard is of run %#x", ErrWrongRun, req.Run, m.schema.Run)
-	}
 	n := 0
 	for _, t := range req.Tables {
 		i := m.tableIndex(t.Table)
@@ -59,9 +57,9 @@ func (m *model) floats(req *wire.PullRequest) (int, error) {
 func (s *State) Lookup(version uint64, req *wire.PullRequest, dst []float32) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	m := s.model
-	if m == nil {
-		return ErrUnconfigured
+	m, err := s.ofRun(req.Run)
+	if err != nil {
+		return err
 	}
 	n, err := m.floats(req)
 	if err != nil {

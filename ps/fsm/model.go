@@ -133,10 +133,10 @@ func (m *model) tensorIndex(id uint16) int {
 }
 
 func (m *model) stats() Stats {
-	st := Stats{Configured: true, Version: m.version}
+	st := Stats{Configured: true}
 	for i, t := range m.tables {
 		rows := uint64(t.table.Rows())
-		ts := TableStats{ID: t.id, Name: m.schema.Tables[i].Name, Rows: rows, Expired: t.table.Expired(), MemoryBytes: uint64(t.table.Bytes())}
+		ts := TableStats{Name: m.schema.Tables[i].Name, Rows: rows, Expired: t.table.Expired(), MemoryBytes: uint64(t.table.Bytes())}
 		s := t.table.Schema()
 		ts.ComeAndGo = s.MinCount > 1 || s.ExpireSteps > 0 || m.schema.Budget > 0
 		if w := t.table.Waiting(); w != nil {
@@ -154,17 +154,11 @@ func (m *model) stats() Stats {
 	st.Dense.Tensors = len(m.dense)
 	for _, d := range m.dense {
 		n := uint64(d.schema.Size)
-		if d.running() {
-			st.Dense.Running += n
-		} else {
+		if !d.running() {
 			st.Dense.Parameters += n
 		}
 		st.Dense.Bytes += 4 * n
 		st.Dense.StateBytes += 4 * uint64(len(d.data))
-	}
-	st.PendingChunks, st.PendingBytes = m.openSteps.size()
-	for _, img := range m.images {
-		st.ImageBytes += img.size()
 	}
 	return st
 }

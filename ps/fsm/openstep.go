@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"math/bits"
+	"slices"
 
 	"github.com/fathom-train/fathom/ps/wire"
 )
@@ -40,12 +41,7 @@ func (o *openStep) place(id wire.PushID) int {
 
 // covers reports whether complete pushes have all lanes of this one.
 func (o *openStep) covers(id wire.PushID) bool {
-	for _, there := range o.there[id.Lane:][:1+int(id.More)] {
-		if !there {
-			return false
-		}
-	}
-	return true
+	return !slices.Contains(o.there[id.Lane:][:1+int(id.More)], false)
 }
 
 // completed notes a complete push. What its lanes have sent apart is not needed any

@@ -59,12 +59,6 @@ func (p openSteps) eachChunk(f func(*chunk)) {
 	}
 }
 
-// size returns number and bytes of the chunks.
-func (p openSteps) size() (chunks, size int) {
-	p.eachChunk(func(c *chunk) { chunks, size = chunks+1, size+len(c.cmd) })
-	return chunks, size
-}
-
 // openStep returns the open step of a push that check accepted.
 func (m *model) openStep(step uint64) *openStep { return m.openSteps[step-m.version-1] }
 

@@ -197,7 +197,7 @@ func (m *model) setTrust() {
 func (s *State) reduce(index uint64, cmd []byte) Result {
 	c, err := wire.ParseReduce(cmd)
 	if err != nil {
-		return s.answer(index, Result{Status: Invalid, Err: fmt.Errorf("%w: %w", ErrInvalid, err)})
+		return s.invalid(index, err)
 	}
 	if s.model == nil {
 		return s.answer(index, Result{Status: Unconfigured, Err: ErrUnconfigured})
@@ -260,12 +260,9 @@ func (p Partial) Words() (words []uint64) {
 func (s *State) Partial(run, step uint64, round int) (Partial, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	m := s.model
-	if m == nil {
-		return Partial{}, ErrUnconfigured
-	}
-	if run != m.schema.Run {
-		return Partial{}, fmt.Errorf("%w: run %#x, the shard is of run %#x", ErrWrongRun, run, m.schema.Run)
+	m, err := s.ofRun(run)
+	if err != nil {
+		return Partial{}, err
 	}
 	p := Partial{Rounds: len(m.rounds)}
 	if round >= len(m.rounds) {

@@ -74,7 +74,9 @@ func (s *State) reshape(index uint64, schema Schema, schemaBytes []byte) Result 
 		}
 		return s.answer(index, Result{Status: status, Err: fmt.Errorf("%w: phase %d: %w", err, schema.Phase, fmt.Errorf(format, a...))})
 	}
-	if open, _ := old.openSteps.size(); schema.Base != old.version+1 || open > 0 {
+	open := 0
+	old.openSteps.eachChunk(func(*chunk) { open++ })
+	if schema.Base != old.version+1 || open > 0 {
 		return refuse(Mismatch, "it begins with version %d, the shard is at %d with %d chunks of open steps", schema.Base, old.version, open)
 	}
 	m, err := newModel(schema, schemaBytes)
@@ -97,13 +99,8 @@ func (s *State) reshape(index uint64, schema Schema, schemaBytes []byte) Result 
 		return refuse(Invalid, "%w", err)
 	}
 	m.version = schema.Base
-	s.mu.Lock()
-	s.model, s.applied = m, index
 	m.note()
-	s.serveCapture()
-	s.notify()
-	s.mu.Unlock()
-	old.close() // lookups held the lock, so none reads the old tables any more
+	s.replace(m, index)
 	return Result{Status: Accepted, Version: m.version, Complete: true}
 }
 
@@ -218,16 +215,6 @@ func (m *model) carryDense(old *model) error {
 	return nil
 }
 
-// Phase returns the phase of the schema; 0 before there is one.
-func (s *State) Phase() uint32 {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if s.model == nil {
-		return 0
-	}
-	return s.model.schema.Phase
-}
-
 // Width returns the weights of a row of a table, 0 when there is none.
 func (s *State) Width(id uint16) int {
 	s.mu.RLock()
@@ -246,11 +233,9 @@ func (s *State) Width(id uint16) int {
 func (s *State) Describe(run uint64) (schema, factors []byte, err error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	switch {
-	case s.model == nil:
-		return nil, nil, ErrUnconfigured
-	case run != s.model.schema.Run:
-		return nil, nil, fmt.Errorf("%w: run %#x, the shard is of run %#x", ErrWrongRun, run, s.model.schema.Run)
+	m, err := s.ofRun(run)
+	if err != nil {
+		return nil, nil, err
 	}
-	return s.model.schemaBytes, s.model.appendFactors(nil), nil
+	return m.schemaBytes, m.appendFactors(nil), nil
 }

@@ -62,7 +62,7 @@ func weightsOf(t *testing.T, states []*State, version uint64) map[shard.Key][]fl
 	rows := map[shard.Key][]float32{}
 	for _, st := range states {
 		for from := 0; ; {
-			keys, w, total, err := st.Scan(run, version, 0, from, 7)
+			keys, w, total, err := st.Scan(false, run, version, 0, from, 7)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -375,10 +375,10 @@ func TestReadsAroundAReshape(t *testing.T) {
 	if err := st.Lookup(4, req, got); err != nil || !slices.Equal(got, []float32{0, 0, 0}) {
 		t.Errorf("an absent row of a closed table is %v, %v", got, err)
 	}
-	if _, _, _, err := st.Scan(run, 3, 0, 0, 1); !errors.Is(err, ErrVersionGone) {
+	if _, _, _, err := st.Scan(false, run, 3, 0, 0, 1); !errors.Is(err, ErrVersionGone) {
 		t.Errorf("scan of the version before: %v", err)
 	}
-	if _, _, _, err := st.Scan(run, 5, 0, 0, 1); !errors.Is(err, ErrNotReached) {
+	if _, _, _, err := st.Scan(false, run, 5, 0, 0, 1); !errors.Is(err, ErrNotReached) {
 		t.Errorf("scan of a version to come: %v", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -167,7 +168,7 @@ func (n *restored) block(b *blockReader) error {
 		}
 		img := m.images[len(m.images)-1]
 		if b.kind == blockImageRows {
-			return img.tables[which].load(b.body, m.tables[which].before)
+			return img.tables[which].load(b.body, m.tables[which].before, shard.Range{Hi: math.MaxUint64})
 		}
 		v, err := floatsOf(b.body, m.dense[which].schema.Size-len(img.dense[which]))
 		img.dense[which] = append(img.dense[which], v...)
@@ -190,13 +191,8 @@ func (n *restored) image(b []byte) error {
 	return nil
 }
 
-// load appends rows to an image.
-func (t *imageTable) load(b []byte, width int) error {
-	return t.loadRange(b, width, shard.Range{Hi: math.MaxUint64})
-}
-
-// loadRange is load for the rows whose keys are in the range.
-func (t *imageTable) loadRange(b []byte, width int, keys shard.Range) error {
+// load appends the rows whose keys are in the range to an image.
+func (t *imageTable) load(b []byte, width int, keys shard.Range) error {
 	if len(b) < 8 {
 		return damaged("image rows of %d bytes", len(b))
 	}
@@ -336,7 +332,7 @@ func (b *blockReader) next() error {
 	if words := (length + 7) / 8; len(b.buf) < words {
 		b.buf = make([]uint64, words)
 	}
-	b.body = unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(b.buf))), 8*len(b.buf))[:length]
+	b.body = wire.Bytes(b.buf)[:length]
 	if err := b.full(b.body); err != nil {
 		return err
 	}

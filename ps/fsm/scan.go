@@ -7,23 +7,16 @@ import (
 	"github.com/fathom-train/fathom/shard"
 )
 
-// Scan copies the keys and weights of at most n rows of a table, from row number
-// from on, in the order of their creation; total is the number of all. version
-// must be the current one: earlier versions are not kept whole.
-func (s *State) Scan(run, version uint64, id uint16, from, n int) (keys []shard.Key, weights []float32, total int, err error) {
-	return s.ScanBy(false, run, version, id, from, n)
-}
-
-// ScanBy is Scan, but with byKey the rows are numbered by ascending key.
-func (s *State) ScanBy(byKey bool, run, version uint64, id uint16, from, n int) (keys []shard.Key, weights []float32, total int, err error) {
+// Scan copies the keys and weights of at most n rows of a table, from row number from on. The rows are numbered in the order
+// of their creation, or with byKey by ascending key; total is the number of all. version must be the current one: earlier
+// versions are not kept whole.
+func (s *State) Scan(byKey bool, run, version uint64, id uint16, from, n int) (keys []shard.Key, weights []float32, total int, err error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	m := s.model
+	m, err := s.ofRun(run)
 	switch {
-	case m == nil:
-		return nil, nil, 0, ErrUnconfigured
-	case run != m.schema.Run:
-		return nil, nil, 0, fmt.Errorf("%w: run %#x, the shard is of run %#x", ErrWrongRun, run, m.schema.Run)
+	case err != nil:
+		return nil, nil, 0, err
 	case version > m.version:
 		return nil, nil, 0, fmt.Errorf("%w: version %d, the shard is at %d", ErrNotReached, version, m.version)
 	case version < m.version:

@@ -10,9 +10,10 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/fathom-train/fathom/ps/wire"
 )
 
 // goldenHash belongs to TestGoldenHash; it was computed by a separate program.
@@ -352,17 +353,16 @@ func TestStats(t *testing.T) {
 			c.Parameters, c.Bytes, c.StateBytes = c.Parameters/n, c.Bytes/n, c.StateBytes/n
 		}
 	}
-	if stored == 0 || got.PendingBytes < 100 || got.ImageBytes == 0 {
-		t.Errorf("%d rows, %d bytes pending, %d of images", stored, got.PendingBytes, got.ImageBytes)
+	if stored == 0 {
+		t.Error("no rows")
 	}
-	got.PendingBytes, got.ImageBytes = 0, 0
 	want := Stats{
-		Configured: true, Version: 3, PendingChunks: 1,
+		Configured: true,
 		Tables: []TableStats{
-			{ID: 0, Name: "rows", Columns: []ColumnStats{{"linear", 1, 4, 4}, {"embedding", 4, 16, 48}}},
-			{ID: 3, Name: "more", Columns: []ColumnStats{{"w", 2, 8, 24}}},
+			{Name: "rows", Columns: []ColumnStats{{"linear", 1, 4, 4}, {"embedding", 4, 16, 48}}},
+			{Name: "more", Columns: []ColumnStats{{"w", 2, 8, 24}}},
 		},
-		Dense: DenseStats{Tensors: 3, Parameters: 67, Running: 3, Bytes: 280, StateBytes: 280 + 2*240},
+		Dense: DenseStats{Tensors: 3, Parameters: 67, Bytes: 280, StateBytes: 280 + 2*240},
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("(-want +got):\n%s", d)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"encoding/binary"
+	"fmt"
 	"sync"
 
 	"github.com/fathom-train/fathom/ps/table"
@@ -179,4 +180,15 @@ func (s *State) recycle(c *chunk) {
 		c.push.Forget()
 		s.spare = append(s.spare, c)
 	}
+}
+
+// ofRun returns the model for a read of a run. The caller holds mu.
+func (s *State) ofRun(run uint64) (*model, error) {
+	switch {
+	case s.model == nil:
+		return nil, ErrUnconfigured
+	case run != s.model.schema.Run:
+		return nil, fmt.Errorf("%w: run %#x, the shard is of run %#x", ErrWrongRun, run, s.model.schema.Run)
+	}
+	return s.model, nil
 }

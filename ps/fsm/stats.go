@@ -3,19 +3,12 @@ package fsm
 // Stats tells the size of a shard.
 type Stats struct {
 	Configured bool
-	Version    uint64
 	Tables     []TableStats
 	Dense      DenseStats
-	// PendingChunks and PendingBytes wait for their step to be complete.
-	PendingChunks int
-	PendingBytes  int
-	// ImageBytes are held to read older versions.
-	ImageBytes int
 }
 
 // TableStats tells the size of one table.
 type TableStats struct {
-	ID   uint16
 	Name string
 	Rows uint64
 	// ComeAndGo says that values wait for rows, or rows leave.
@@ -41,10 +34,8 @@ type ColumnStats struct {
 // DenseStats tells the size of the dense tensors.
 type DenseStats struct {
 	Tensors int
-	// Parameters counts the trained elements; Running those of running
-	// statistics (optimizer "ema").
+	// Parameters counts the trained elements, without running statistics (optimizer "ema").
 	Parameters uint64
-	Running    uint64
 	Bytes      uint64 // of the values
 	StateBytes uint64 // of values and slots
 }

@@ -66,17 +66,10 @@ func (builder *WarmStartBuilder) Amend(c *CheckpointReader) error {
 	}
 	builder.factors = increment.Factors
 	builder.Track(increment.Since)
-	tableOf := func(which int) *table.Table {
-		tables := builder.model.tables
-		if which >= len(tables) {
-			return tables[which-len(tables)].table.Waiting()
-		}
-		return tables[which].table
-	}
-	c.gone = func(p checkpointPart) { tableOf(p.which).MarkGone(keysOf(p.body)) }
+	c.gone = func(p checkpointPart) { builder.model.rowsOf(p.which).MarkGone(keysOf(p.body)) }
 	rows := func(which int, from *table.Table, block []byte) error {
 		for stored := range slices.Chunk(block, from.RowBytes()) {
-			tableOf(which).MarkChanged(shard.Key(binary.LittleEndian.Uint64(stored)))
+			builder.model.rowsOf(which).MarkChanged(shard.Key(binary.LittleEndian.Uint64(stored)))
 		}
 		return nil
 	}

@@ -9,9 +9,9 @@ import (
 	"io"
 	"math"
 	"slices"
-	"unsafe"
 
 	"github.com/fathom-train/fathom/ps/table"
+	"github.com/fathom-train/fathom/ps/wire"
 )
 
 // A snapshot is a stream of blocks behind an eight-byte magic:
@@ -156,10 +156,9 @@ func (v *View) SpillTo(disk table.Disk) {
 
 // Release lets the view's memory go; a second call does nothing.
 func (v *View) Release() {
-	for i, t := range v.tables {
-		t.Release()
-		if w := v.waiting[i]; w != nil {
-			w.Release()
+	for _, t := range slices.Concat(v.tables, v.waiting) {
+		if t != nil {
+			t.Release()
 		}
 	}
 	*v = View{}
@@ -227,8 +226,8 @@ func (v *View) writeImage(b *blockWriter, img *image) {
 		for lo := 0; lo < len(t.keys) && b.err == nil; lo += rows {
 			hi := min(lo+rows, len(t.keys))
 			b.body = binary.LittleEndian.AppendUint64(b.body[:0], uint64(hi-lo))
-			b.body = append(b.body, bytesOf(t.keys[lo:hi])...)
-			b.body = append(b.body, bytesOf(t.weights[lo*width:hi*width])...)
+			b.body = append(b.body, wire.Bytes(t.keys[lo:hi])...)
+			b.body = append(b.body, wire.Bytes(t.weights[lo*width:hi*width])...)
 			b.block(blockImageRows, i, b.body)
 		}
 	}
@@ -275,7 +274,7 @@ func (b *blockWriter) block(kind, which int, body []byte) {
 
 func (b *blockWriter) floats(kind, which int, v []float32) {
 	for lo := 0; lo < len(v) && b.err == nil; lo += blockFloats {
-		b.block(kind, which, bytesOf(v[lo:min(lo+blockFloats, len(v))]))
+		b.block(kind, which, wire.Bytes(v[lo:min(lo+blockFloats, len(v))]))
 	}
 }
 
@@ -284,11 +283,4 @@ func blockSum(header, body []byte) uint32 {
 	sum := crc32.Update(0, castagnoli, header[:8])
 	sum = crc32.Update(sum, castagnoli, header[12:])
 	return crc32.Update(sum, castagnoli, body)
-}
-
-// bytesOf returns numbers as they lie in memory, which is little-endian on
-// every machine ps/wire builds for.
-func bytesOf[T ~uint64 | ~float32](v []T) []byte {
-	var zero T
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(v))), len(v)*int(unsafe.Sizeof(zero)))
 }

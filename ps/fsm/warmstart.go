@@ -29,8 +29,7 @@ type WarmStartBuilder struct {
 	// Reshape, if set, says what a table of a checkpoint becomes first.
 	Reshape func(table int) Projection
 
-	model *model
-	keys  shard.Range
+	unfinished
 	// sieve is nil unless Sift was called.
 	sieve *table.Sieve
 	// converted says that rows were taken over from other tables than the job's.
@@ -68,7 +67,7 @@ func NewWarmStartBuilder(schema Schema, version uint64, keys shard.Range) (*Warm
 		return nil, err
 	}
 	l.model.wake()
-	return &WarmStartBuilder{model: l.model, keys: keys}, nil
+	return &WarmStartBuilder{unfinished: l.unfinished}, nil
 }
 
 // Sift has Add take over only the rows that fit the job's budget, so that the shard never holds the others.
@@ -294,15 +293,7 @@ func (builder *WarmStartBuilder) Finish(applied uint64) *State {
 	if builder.sieve != nil {
 		builder.sieve.Finish()
 	}
-	return begun(&builder.model, applied)
-}
-
-// Close gives the memory back unless Finish handed it over.
-func (builder *WarmStartBuilder) Close() {
-	if builder.model != nil {
-		builder.model.close()
-		builder.model = nil
-	}
+	return builder.begin(applied)
 }
 
 // sharedColumn is a column that two tables have.

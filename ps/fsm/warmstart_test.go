@@ -43,9 +43,9 @@ func inherit(t rapid.TB, schema Schema, version uint64, files [][]byte, shards i
 	return c
 }
 
-// TestHeirOfTheSameTablesGoesOn: with the same tables and optimizers the model that goes on is the
+// TestWarmStartOfTheSameTablesGoesOn: with the same tables and optimizers the model that goes on is the
 // one that was never interrupted, slots included, however both are cut.
-func TestHeirOfTheSameTablesGoesOn(t *testing.T) {
+func TestWarmStartOfTheSameTablesGoesOn(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		schema := example(3, 0)
 		one := newTrained(t, schema, rapid.IntRange(1, 4).Draw(t, "shards"), 4)
@@ -74,9 +74,9 @@ func newTrained(t rapid.TB, schema Schema, shards int, steps uint64) *cutModel {
 	return c
 }
 
-// TestHeirTakesOverWhatBothHave: weights of the same name as far as they are wide, slots of the same
+// TestWarmStartTakesOverWhatBothHave: weights of the same name as far as they are wide, slots of the same
 // optimizer, tensors of the same size; the rest is as in a new model.
-func TestHeirTakesOverWhatBothHave(t *testing.T) {
+func TestWarmStartTakesOverWhatBothHave(t *testing.T) {
 	old := newTrained(t, example(2, 0), 2, 4)
 	defer old.close()
 	schema := example(2, 0)
@@ -130,9 +130,9 @@ func TestHeirTakesOverWhatBothHave(t *testing.T) {
 	}
 }
 
-// TestHeirOfRowsUpdatedAtEveryStep: they go on with what they are at the last step; rows that
+// TestWarmStartOfRowsUpdatedAtEveryStep: they go on with what they are at the last step; rows that
 // are new have missed no step of the model before.
-func TestHeirOfRowsUpdatedAtEveryStep(t *testing.T) {
+func TestWarmStartOfRowsUpdatedAtEveryStep(t *testing.T) {
 	schema := example(2, 0)
 	schema.Tables = slices.Clone(schema.Tables)
 	schema.Tables[1].Columns = []table.Column{{Name: "w", Width: 2, Init: random.Init{Kind: random.Normal, Scale: .1},

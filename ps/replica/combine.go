@@ -26,7 +26,7 @@ func (g *Group) Push(ctx context.Context, id wire.PushID, chunks [][]byte) ([]fs
 	if g.cfg.Replicated != nil {
 		to = timedLog{g, func(proposed time.Time) { g.cfg.Replicated(id, proposed) }}
 	}
-	return g.pushes.push(ctx, to, id, chunks)
+	return g.pushes.join(ctx, to, id, [][][]byte{chunks})
 }
 
 // timedLog reports when it was called, once it has proposed something.
@@ -91,12 +91,8 @@ type shardLog interface {
 	Propose(ctx context.Context, chunks [][]byte) ([]fsm.Result, error)
 }
 
-// push proposes the chunks of a push, alone or within a sum, and returns what Propose does.
-func (c *combiner) push(ctx context.Context, to shardLog, id wire.PushID, chunks [][]byte) ([]fsm.Result, error) {
-	return c.join(ctx, to, id, [][][]byte{chunks})
-}
-
-// join is push for the pushes of a branch. They are added only when no other can join them, all in one pass.
+// join proposes the pushes of a branch, alone or within a larger sum, and returns what Propose does. They are added only
+// when no other can join them, all in one pass.
 func (c *combiner) join(ctx context.Context, to shardLog, id wire.PushID, pushes [][][]byte) ([]fsm.Result, error) {
 	mine := &waiting{pushes: pushes, end: make(chan outcome, 1)}
 	var other *waiting
@@ -128,7 +124,7 @@ func (c *combiner) join(ctx context.Context, to shardLog, id wire.PushID, pushes
 	return results, err
 }
 
-// errNotAdded says that pushes do not go together. Each then goes alone, so no caller of push sees it.
+// errNotAdded says that pushes do not go together. Each then goes alone, so no caller of Push sees it.
 var errNotAdded = errors.New("the pushes cannot be added up")
 
 // propose proposes the sum of some pushes.

@@ -129,7 +129,7 @@ func TestCombinedPushesDoNotShow(t *testing.T) {
 						time.Sleep(after)
 						for {
 							id, chunks := pushOf(step, b)
-							results, err := c.push(t.Context(), log, id, chunks)
+							results, err := c.join(t.Context(), log, id, [][][]byte{chunks})
 							for _, chunk := range chunks {
 								copy(chunk, bytes.Repeat([]byte{0xff}, len(chunk)))
 							}
@@ -181,7 +181,7 @@ func TestPushesOfAStepAreOne(t *testing.T) {
 				pushes.Go(func() {
 					time.Sleep(time.Duration(lane*37%50) * time.Millisecond)
 					id, chunks := pushOf(1, branch{lane, 1})
-					if results, err := together.push(t.Context(), log, id, chunks); err != nil || refused(results) {
+					if results, err := together.join(t.Context(), log, id, [][][]byte{chunks}); err != nil || refused(results) {
 						t.Error(results, err)
 					}
 				})
@@ -208,12 +208,12 @@ func TestRefusedPushFailsAlone(t *testing.T) {
 		p.Dense(0, []float32{1, 2, 3})
 		var pushes sync.WaitGroup
 		pushes.Go(func() {
-			if results, err := c.push(t.Context(), log, good, chunks); err != nil || refused(results) {
+			if results, err := c.join(t.Context(), log, good, [][][]byte{chunks}); err != nil || refused(results) {
 				t.Errorf("the good push: %v, %v", results, err)
 			}
 		})
 		pushes.Go(func() {
-			if results, err := c.push(t.Context(), log, bad, p.Chunks()); err != nil || !refused(results) {
+			if results, err := c.join(t.Context(), log, bad, [][][]byte{p.Chunks()}); err != nil || !refused(results) {
 				t.Errorf("the bad push: %v, %v", results, err)
 			}
 		})
@@ -233,7 +233,7 @@ func TestReleasedPushesGoAlone(t *testing.T) {
 			c.release()
 		}()
 		id, chunks := pushOf(1, branch{0, 1})
-		if _, err := c.push(t.Context(), log, id, chunks); err != nil {
+		if _, err := c.join(t.Context(), log, id, [][][]byte{chunks}); err != nil {
 			t.Error(err)
 		}
 		if took := time.Since(began); took > 20*time.Millisecond {
@@ -254,7 +254,7 @@ func TestPushDoesNotWaitForWhatComesInParts(t *testing.T) {
 				time.Sleep(after)
 				began := time.Now()
 				id, chunks := pushOf(1, b)
-				if _, err := c.push(t.Context(), log, id, chunks); err != nil {
+				if _, err := c.join(t.Context(), log, id, [][][]byte{chunks}); err != nil {
 					t.Error(err)
 				}
 				if took := time.Since(began); b.first > 0 && took > 10*time.Millisecond {
@@ -279,7 +279,7 @@ func TestPushInSeveralRequestsGoesAlone(t *testing.T) {
 				time.Sleep(after)
 				began := time.Now()
 				id, chunks := pushOf(1, b)
-				if _, err := c.push(t.Context(), log, id, chunks); err != nil {
+				if _, err := c.join(t.Context(), log, id, [][][]byte{chunks}); err != nil {
 					t.Error(err)
 				}
 				if took := time.Since(began); took > 150*time.Millisecond {

@@ -45,12 +45,7 @@ const (
 )
 
 // ID is the name by which raft knows the replica.
-func (m Member) ID() string {
-	if m.Replica == 0 {
-		return m.Node
-	}
-	return fmt.Sprintf("%s%c%d", m.Node, replicaMark, m.Replica)
-}
+func (m Member) ID() string { return onWire(m.Node, m.Replica) }
 
 // replicaMark stands before the number of a replica, in raft's names, in
 // addresses and in the name of a group on the wire.

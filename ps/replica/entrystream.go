@@ -13,9 +13,7 @@ import (
 )
 
 // Entries go from a leader to its followers by streams of our own: raft's transport
-// copies every entry five times on its way. Everything else goes by raft's, also the
-// entries for a server that does not know these streams: it answers the greeting with
-// something else, as it takes it for gRPC.
+// copies every entry five times on its way. Everything else goes by raft's.
 
 // entryStream is a pipeline to one follower.
 type entryStream struct {
@@ -117,9 +115,6 @@ func (s *entryStream) Close() error {
 	return s.conn.Close()
 }
 
-// errOtherPeer says that a server does not know streams of entries.
-var errOtherPeer = errors.New("the server does not know streams of entries")
-
 // dialEntries opens a stream to a replica.
 func (l *layer) dialEntries(to raft.ServerAddress, timeout time.Duration) (*tracked, error) {
 	conn, err := l.connect(to, entriesByte, timeout)
@@ -131,7 +126,7 @@ func (l *layer) dialEntries(to raft.ServerAddress, timeout time.Duration) (*trac
 		_, err = io.ReadFull(conn, answer[:])
 	}
 	if err == nil && answer[0] != entriesByte {
-		err = errOtherPeer
+		err = errors.New("the server does not know streams of entries")
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open a stream to %s: %w", to, err), conn.Close())
@@ -139,7 +134,7 @@ func (l *layer) dialEntries(to raft.ServerAddress, timeout time.Duration) (*trac
 	return conn, nil
 }
 
-// openPipeline opens a stream to a follower, or raft's own pipeline.
+// openPipeline opens a stream to a follower, or raft's own pipeline if the transport is in memory.
 func (t *transport) openPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
 	if t.layer == nil {
 		return t.carrier.AppendEntriesPipeline(id, target)
@@ -149,9 +144,6 @@ func (t *transport) openPipeline(id raft.ServerID, target raft.ServerAddress) (r
 		return nil, err
 	}
 	conn, err := t.layer.dialEntries(at, transportTimeout)
-	if errors.Is(err, errOtherPeer) {
-		return t.carrier.AppendEntriesPipeline(id, target)
-	}
 	if err != nil {
 		return nil, err
 	}

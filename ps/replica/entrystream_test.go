@@ -14,7 +14,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/hashicorp/raft"
-	"google.golang.org/grpc"
 )
 
 func messageWithEntries() *raft.AppendEntriesRequest {
@@ -101,78 +100,4 @@ func TestLateAnswerIsNotThatOfTheNextMessage(t *testing.T) {
 			t.Error(err)
 		}
 	})
-}
-
-// A server of an earlier version takes a stream of entries for gRPC. It is reached by
-// raft's own transport, as while the servers of a cluster are restarted with a new one.
-func TestServersWithoutStreamsOfEntriesAreMembers(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3)
-	c.heartbeat = calm
-	c.tcp()
-	for i := range c.groups {
-		if i != 0 {
-			c.members[i].Address = earlier(t, c.muxes[i])
-		}
-	}
-	for _, g := range c.groups {
-		g.SetMembers(c.members)
-	}
-	c.elect(0)
-	c.push([][]byte{configureCommand()})
-	step := uint64(0)
-	eventually(t, "both followers are sent entries through pipelines", func() bool {
-		step++
-		c.train(step, step, 5)
-		return c.groups[0].trans.piped() == 2
-	})
-	c.settled(step, 5)
-	c.groups[0].trans.mu.Lock()
-	defer c.groups[0].trans.mu.Unlock()
-	for p := range c.groups[0].trans.open {
-		if _, new := p.AppendPipeline.(*entryStream); new {
-			t.Error("a stream of entries to a server that knows none")
-		}
-	}
-}
-
-// earlier returns an address that is served as an earlier version does: what does not
-// begin with the byte of raft's transport is for gRPC, everything else is for m.
-func earlier(t *testing.T, m *Mux) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	others, server := newAcceptor(l.Addr()), grpc.NewServer()
-	go server.Serve(others)
-	t.Cleanup(func() { l.Close(); server.Stop() })
-	go func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go func() {
-				first := make([]byte, 1)
-				if _, err := io.ReadFull(conn, first); err != nil {
-					conn.Close()
-					return
-				}
-				whole := &peeked{Conn: conn, first: first}
-				if first[0] != raftByte {
-					others.hand(whole)
-					return
-				}
-				to, err := net.Dial("tcp", m.Addr())
-				if err != nil {
-					conn.Close()
-					return
-				}
-				go func() { io.Copy(to, whole); to.Close() }()
-				io.Copy(conn, to)
-				conn.Close()
-			}()
-		}
-	}()
-	return l.Addr().String()
 }

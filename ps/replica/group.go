@@ -71,7 +71,6 @@ type Group struct {
 	// life ends with the first failure, of which Close is one.
 	life      context.Context
 	end       context.CancelFunc
-	failOnce  sync.Once
 	ready     chan struct{} // closed when raft has been started
 	closing   chan struct{} // closed when Close begins
 	stopOnce  sync.Once
@@ -257,16 +256,11 @@ func (g *Group) Err() error {
 // fail takes the replica out of service. It may be called from raft's own
 // goroutines, so raft is shut down by another.
 func (g *Group) fail(err error) {
-	first := false
-	g.failOnce.Do(func() {
-		first = true
-		g.failure.Store(&err)
-		g.end()
-		g.adapter.stop()
-	})
-	if !first {
+	if !g.failure.CompareAndSwap(nil, &err) {
 		return
 	}
+	g.end()
+	g.adapter.stop()
 	if errors.Is(err, ErrDamaged) {
 		g.cfg.Metrics.CRCErrors.Inc()
 	}

@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // pipeline carries a leader's entries to one follower, with remedies for two
@@ -68,12 +70,7 @@ func (t *transport) onCommitted(index uint64) {
 	}
 }
 
-func (p *pipeline) rouse() {
-	select {
-	case p.news <- struct{}{}:
-	default:
-	}
-}
+func (p *pipeline) rouse() { parallel.Wake(p.news) }
 
 // AppendEntries sends a message of raft.
 func (p *pipeline) AppendEntries(q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) (raft.AppendFuture, error) {

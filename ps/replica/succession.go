@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/ctxtime"
 )
 
@@ -40,12 +41,7 @@ func (g *Group) watchPeers() {
 }
 
 // onHungUp is told that a connection of a peer has ended. It must not block.
-func (g *Group) onHungUp() {
-	select {
-	case g.hungUp <- struct{}{}:
-	default:
-	}
-}
+func (g *Group) onHungUp() { parallel.Wake(g.hungUp) }
 
 // succeed makes this replica stand for election when the process of its leader is
 // gone. Raft alone waits until the leader was silent for one to three times

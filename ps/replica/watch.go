@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/fathom-train/fathom/compute/parallel"
 )
 
 // watch starts the goroutines that look after a running node; they end when
@@ -27,12 +29,7 @@ func (g *Group) watch() {
 }
 
 // poke wakes watchState.
-func (g *Group) poke() {
-	select {
-	case g.wake <- struct{}{}:
-	default:
-	}
-}
+func (g *Group) poke() { parallel.Wake(g.wake) }
 
 // watchLeader drains raft's notifications, without which raft blocks.
 func (g *Group) watchLeader() {

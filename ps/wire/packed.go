@@ -5,19 +5,18 @@ import (
 	"hash/crc32"
 	"math"
 	"slices"
-	"unsafe"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 )
 
 // A model with embeddings of 16 or 8 bits reads them rounded, so an answer need not have more of them.
-// A request says how it wants the rows of its tables; a server of an earlier version does not see it
-// and answers with float32, which is why the answer says what it has.
+// A request says how it wants the rows of its tables. A shard in the same process answers with float32 all the same,
+// which is why the answer says what it has.
 
 // Packing is how an answer may have the rows of a table; the zero value stands for float32.
 type Packing struct {
 	// Precision is that of the weights but for the first Exact, which stay float32. With embedding.F32 nothing is rounded, but
-	// of a key without a row, which reads as NaNs, only the first is sent. Servers up to 7562e1b0 refuse that.
+	// of a key without a row, which reads as NaNs, only the first is sent.
 	Precision    string
 	Exact, Width int
 }
@@ -78,13 +77,13 @@ func (p Packing) asTheyAre(b []byte, most int) (rows int) {
 func (p Packing) append(dst []byte, row []float32) []byte {
 	switch {
 	case p.Precision != embedding.F32:
-		dst = appendFloats(dst, row[:p.Exact])
+		dst = append(dst, Bytes(row[:p.Exact])...)
 		embedding.Round(p.Precision, row[p.Exact:])
 		return embedding.Encode(p.Precision, dst, row[p.Exact:])
 	case embedding.Absent(row):
-		return appendFloats(dst, row[:1])
+		return append(dst, Bytes(row[:1])...)
 	}
-	return appendFloats(dst, row)
+	return append(dst, Bytes(row)...)
 }
 
 // read is the inverse of append. It returns the bytes behind the row, and false if they are too few for one.
@@ -94,11 +93,11 @@ func (p Packing) read(row []float32, b []byte) (rest []byte, ok bool) {
 		if len(b) < size {
 			return nil, false
 		}
-		copy(bytesOf(row[:p.Exact]), b)
+		copy(Bytes(row[:p.Exact]), b)
 		embedding.Decode(p.Precision, row[p.Exact:], b[4*p.Exact:])
 		return b[size:], true
 	}
-	n := copy(bytesOf(row), b)
+	n := copy(Bytes(row), b)
 	if n < 4 || !embedding.Absent(row) {
 		return b[n:], n == 4*len(row)
 	}
@@ -116,26 +115,22 @@ func FinishPullReply(buf []byte, r *PullRequest) []byte {
 		SealPullReply(buf)
 		return buf
 	}
-	values := viewFloats(buf[replyHeaderSize:], (len(buf)-replyHeaderSize)/4)
+	values := view[float32](buf[replyHeaderSize:], (len(buf)-replyHeaderSize)/4)
 	buf = buf[:replyHeaderSize] // what is written never overtakes what is read
 	for _, t := range tables {
-		whole := t.Packing.asTheyAre(bytesOf(values), len(t.Keys))
-		buf = appendFloats(buf, values[:whole*t.Packing.Width])
+		whole := t.Packing.asTheyAre(Bytes(values), len(t.Keys))
+		buf = append(buf, Bytes(values[:whole*t.Packing.Width])...)
 		values = values[whole*t.Packing.Width:]
 		for range t.Keys[whole:] {
 			buf = t.Packing.append(buf, values[:t.Packing.Width])
 			values = values[t.Packing.Width:]
 		}
 	}
-	buf = appendFloats(buf, values)
+	buf = append(buf, Bytes(values)...)
 	le.PutUint32(buf[envelopeSize+8:], uint32(len(buf)-replyHeaderSize))
 	le.PutUint32(buf[envelopeSize+12:], crc32.Checksum(buf[replyHeaderSize:], castagnoli))
 	seal(buf[:replyHeaderSize], kindPackedReply)
 	return buf
-}
-
-func appendFloats(dst []byte, v []float32) []byte {
-	return append(dst, bytesOf(v)...)
 }
 
 // ReadPullReply takes the answer to a request apart, packed or not: the rows of its tables and then its
@@ -173,7 +168,7 @@ func (r *PullRequest) unpack(b []byte, size, sum uint32, to [][]float32) error {
 	}
 	for i, t := range tables {
 		whole := t.Packing.Width * t.Packing.asTheyAre(b, len(to[i])/t.Packing.Width)
-		b = b[copy(bytesOf(to[i][:whole]), b):]
+		b = b[copy(Bytes(to[i][:whole]), b):]
 		for row := range slices.Chunk(to[i][whole:], t.Packing.Width) {
 			var ok bool
 			if b, ok = t.Packing.read(row, b); !ok {
@@ -189,12 +184,7 @@ func (r *PullRequest) unpack(b []byte, size, sum uint32, to [][]float32) error {
 		return fmt.Errorf("%w: packed answer has %d bytes behind its rows, want %d", ErrCorrupt, len(b), want)
 	}
 	for _, v := range to[len(tables):] {
-		b = b[copy(bytesOf(v), b):]
+		b = b[copy(Bytes(v), b):]
 	}
 	return nil
-}
-
-// bytesOf is the memory of numbers.
-func bytesOf(v []float32) []byte {
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(v))), 4*len(v))
 }

@@ -5,7 +5,6 @@ import (
 	"hash/crc32"
 	"math"
 	"slices"
-	"unsafe"
 
 	"github.com/fathom-train/fathom/shard"
 )
@@ -110,7 +109,7 @@ func ParsePullRequest(b []byte, r *PullRequest) error {
 		if uint64(n) > uint64(len(rest)/8) {
 			return fmt.Errorf("%w: table %d of %d: %d keys in %d bytes", ErrMalformed, i, tables, n, len(rest))
 		}
-		r.Tables = append(r.Tables, TableKeys{Table: id, Keys: viewKeys(rest, int(n)), Packing: packing})
+		r.Tables = append(r.Tables, TableKeys{Table: id, Keys: view[shard.Key](rest, int(n)), Packing: packing})
 		rest = rest[8*n:]
 	}
 	if len(rest) != pad8(2*dense) {
@@ -136,15 +135,14 @@ func NewPullReply(dst []byte, version uint64, floats int) (buf []byte, values []
 	}
 	size := replyHeaderSize + 4*floats
 	if cap(dst) < size || !aligned(dst) {
-		words := make([]uint64, (size+7)/8)
-		dst = unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(words))), size)
+		dst = Bytes(make([]uint64, (size+7)/8))[:size:size]
 	}
 	buf = dst[:size]
 	le.PutUint64(buf[envelopeSize:], version)
 	le.PutUint32(buf[envelopeSize+8:], uint32(floats))
 	le.PutUint32(buf[envelopeSize+12:], 0)
 	seal(buf[:replyHeaderSize], kindPullReply)
-	return buf, viewFloats(buf[replyHeaderSize:], floats)
+	return buf, view[float32](buf[replyHeaderSize:], floats)
 }
 
 // SealPullReply adds the checksum of the values to a reply whose values are
@@ -178,5 +176,5 @@ func ParsePullReply(b []byte) (version uint64, values []float32, err error) {
 		}
 	}
 	var scratch []uint64
-	return le.Uint64(body), viewFloats(align(rest, &scratch), int(n)), nil
+	return le.Uint64(body), view[float32](align(rest, &scratch), int(n)), nil
 }

@@ -185,7 +185,7 @@ func (p *Push) section(b []byte) ([]byte, error) {
 		if k := len(p.Dense); k > 0 && p.Dense[k-1].ID >= id {
 			return nil, fmt.Errorf("tensor %d behind tensor %d", id, p.Dense[k-1].ID)
 		}
-		p.Dense = append(p.Dense, DenseSection{ID: id, Offset: int(offset), Values: viewFloats(b, n), BF16: kind == sectionBF16})
+		p.Dense = append(p.Dense, DenseSection{ID: id, Offset: int(offset), Values: view[float32](b, n), BF16: kind == sectionBF16})
 		return b[pad8(4*n):], nil
 	}
 	return nil, fmt.Errorf("kind %d is unknown", kind)
@@ -220,16 +220,16 @@ func (p *Push) rows(b []byte, table uint16, width, n, present int, bf16 bool) ([
 	if k := len(p.Rows); k > 0 && p.Rows[k-1].Table >= table {
 		return nil, fmt.Errorf("table %d behind table %d", table, p.Rows[k-1].Table)
 	}
-	s := RowSection{Table: table, Width: width, Keys: viewKeys(b, n)}
+	s := RowSection{Table: table, Width: width, Keys: view[shard.Key](b, n)}
 	for i := 1; i < n; i++ {
 		if s.Keys[i-1] >= s.Keys[i] {
 			return nil, fmt.Errorf("key %#x behind key %#x", uint64(s.Keys[i]), uint64(s.Keys[i-1]))
 		}
 	}
-	s.Counts = viewCounts(b[8*n:], n)
-	s.Grads = viewFloats(b[grads:], floats)
+	s.Counts = view[uint32](b[8*n:], n)
+	s.Grads = view[float32](b[grads:], floats)
 	if present < n {
-		s.Mask = viewMask(b[mask:], (n+63)/64)
+		s.Mask = view[uint64](b[mask:], (n+63)/64)
 		if err := checkMask(s.Mask, n, present); err != nil {
 			return nil, err
 		}

@@ -36,7 +36,7 @@ func withAllZeros(rows, width, every int) (chunks [][]byte) {
 	const filler = -0.1234567
 	for _, chunk := range mostlyZero(filler, rows, width, every).Chunks() {
 		chunks = append(chunks, resealed(chunk, KindPush, func(b []byte) {
-			copy(b, bytes.ReplaceAll(b, bytesOf([]float32{filler}), make([]byte, 4)))
+			copy(b, bytes.ReplaceAll(b, Bytes([]float32{filler}), make([]byte, 4)))
 		}))
 	}
 	return chunks
@@ -51,7 +51,7 @@ func parsed(t rapid.TB, cmd []byte) *Push {
 }
 
 func sameRows(a, b RowSection) bool {
-	return slices.Equal(a.Keys, b.Keys) && slices.Equal(a.Counts, b.Counts) && bytes.Equal(bytesOf(a.Grads), bytesOf(b.Grads))
+	return slices.Equal(a.Keys, b.Keys) && slices.Equal(a.Counts, b.Counts) && bytes.Equal(Bytes(a.Grads), Bytes(b.Grads))
 }
 
 func TestSparsePushHasTheSameGradients(t *testing.T) {
@@ -110,7 +110,7 @@ func TestKeyWithoutARowIsAnsweredWithOneNumber(t *testing.T) {
 	if _, err := ReadPullReply(reply, r, [][]float32{got[:9], got[9:11], got[11:]}); err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.Equal(bytesOf(got), bytesOf(want)) || len(reply) != replyHeaderSize+4*(len(want)-2) {
+	if !bytes.Equal(Bytes(got), Bytes(want)) || len(reply) != replyHeaderSize+4*(len(want)-2) {
 		t.Errorf("read %v from %d bytes", got, len(reply))
 	}
 }

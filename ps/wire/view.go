@@ -2,8 +2,6 @@ package wire
 
 import (
 	"unsafe"
-
-	"github.com/fathom-train/fathom/shard"
 )
 
 // The views below reinterpret bytes as numbers and back. They are what keeps
@@ -28,27 +26,20 @@ func align(b []byte, scratch *[]uint64) []byte {
 	if cap(*scratch) < words {
 		*scratch = make([]uint64, words)
 	}
-	to := unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData((*scratch)[:words]))), len(b))
+	to := Bytes((*scratch)[:words])[:len(b)]
 	copy(to, b)
 	return to
 }
 
-// viewKeys, viewCounts, viewMask and viewFloats read n numbers at the start of b, which
-// must be aligned and long enough.
-func viewKeys(b []byte, n int) []shard.Key {
-	return unsafe.Slice((*shard.Key)(unsafe.Pointer(unsafe.SliceData(b))), n)
+// view reads n numbers at the start of b, which must be aligned and long enough.
+func view[T number](b []byte, n int) []T {
+	return unsafe.Slice((*T)(unsafe.Pointer(unsafe.SliceData(b))), n)
 }
 
-func viewCounts(b []byte, n int) []uint32 {
-	return unsafe.Slice((*uint32)(unsafe.Pointer(unsafe.SliceData(b))), n)
-}
-
-func viewMask(b []byte, n int) []uint64 {
-	return unsafe.Slice((*uint64)(unsafe.Pointer(unsafe.SliceData(b))), n)
-}
-
-func viewFloats(b []byte, n int) []float32 {
-	return unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(b))), n)
+// Bytes is the memory of numbers, which is little-endian on every machine that this package builds for.
+func Bytes[T number](v []T) []byte {
+	var zero T
+	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(v))), len(v)*int(unsafe.Sizeof(zero)))
 }
 
 // number is what a message holds runs of.
@@ -58,9 +49,8 @@ type number interface {
 
 // appendNumbers appends the numbers and pads to a multiple of eight bytes.
 func appendNumbers[T number](dst []byte, v []T) []byte {
-	var zero T
-	n := len(v) * int(unsafe.Sizeof(zero))
-	dst = append(dst, unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(v))), n)...)
+	n := len(Bytes(v))
+	dst = append(dst, Bytes(v)...)
 	return append(dst, zeros[:pad8(n)-n]...)
 }
 

@@ -58,26 +58,16 @@ func (w *PushWriter) Rows(table uint16, width int, keys []shard.Key, counts []ui
 // Section is Rows for rows that may have a mask. With rounded, they get the bytes that Push.Rounded gives them.
 func (w *PushWriter) Section(s RowSection, rounded bool) { w.b.appendRows(s, rounded) }
 
-// Dense appends elements of a tensor from offset on, left of them or as many as there is
-// room for, and returns their memory. Its content is arbitrary: the caller fills it before
-// the next call.
-func (w *PushWriter) Dense(id uint16, offset, left int) []float32 {
-	return w.dense(sectionDense, id, offset, left)
-}
-
-// DenseBF16 is Dense for the words of a packed tensor.
-func (w *PushWriter) DenseBF16(id uint16, offset, left int) []float32 {
-	return w.dense(sectionBF16, id, offset, left)
-}
-
-func (w *PushWriter) dense(kind, id uint16, offset, left int) []float32 {
+// Dense appends elements of a tensor from offset on, or with bf16 the words of a packed one: left of them, or as many as there
+// is room for. It returns their memory, whose content is arbitrary: the caller fills it before the next call.
+func (w *PushWriter) Dense(id uint16, bf16 bool, offset, left int) []float32 {
 	b := &w.b
 	n := min(left, w.room(4))
-	b.section(kind, id, 0, n, offset)
+	b.section(DenseSection{BF16: bf16}.kind(), id, 0, n, offset)
 	at := len(b.buf)
 	b.buf = slices.Grow(b.buf, pad8(4*n))[:at+pad8(4*n)]
 	clear(b.buf[at+4*n:])
-	return viewFloats(b.buf[at:], n)
+	return view[float32](b.buf[at:], n)
 }
 
 // Chunks ends the push and returns its commands.

@@ -38,7 +38,7 @@ func (c *candidates) earlier(ctx context.Context) (earlierChoice, error) {
 		if err != nil {
 			return choice, err
 		}
-		err = trained.WithBucket(ctx, cmp.Or(inStore, c.from.Model), func(b checkpoint.Bucket) error {
+		err = checkpoint.With(ctx, cmp.Or(inStore, c.from.Model), func(b checkpoint.Bucket) error {
 			choice, err = c.readChoice(ctx, b)
 			return err
 		})

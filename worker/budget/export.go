@@ -72,7 +72,7 @@ func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Optio
 		return nil, err
 	}
 	err = trained.InScratch(func(scratch string) error {
-		return trained.WithBucket(ctx, scratch, func(own checkpoint.Bucket) error {
+		return checkpoint.With(ctx, scratch, func(own checkpoint.Bucket) error {
 			if !o.Keep {
 				c.store.Buckets = slices.Insert(c.store.Buckets, 0, own)
 			}

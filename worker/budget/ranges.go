@@ -44,7 +44,7 @@ func (c checkpointRanges) names() (all []string) {
 
 // read hands over the weights as an artifact would have them.
 func (c checkpointRanges) read(ctx context.Context, i, threads int, rows func(fsm.CountedRows) error, dense func(uint16, []float32) error) error {
-	return trained.WithBucket(ctx, c.location, func(b checkpoint.Bucket) error {
+	return checkpoint.With(ctx, c.location, func(b checkpoint.Bucket) error {
 		from, err := artifact.OpenCounted(ctx, b, c.manifest)
 		if err != nil {
 			return err

@@ -3,7 +3,6 @@ package budget
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"log/slog"
 	"runtime"
 	"sync"
@@ -107,7 +106,7 @@ func (w *Worker) free() {
 	if w.open == nil {
 		return
 	}
-	if err := errors.Join(w.open.close(), w.open.store.Buckets[0].Close()); err != nil {
+	if err := w.open.close(); err != nil {
 		slog.Warn("the model of a search could not be closed", "checkpoint", w.location, "error", err)
 	}
 	w.open, w.busy = nil, 0

@@ -8,7 +8,6 @@ import (
 
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // Damage returns what is wrong with each of some models of a store, by name. The error is about reaching the store.
@@ -46,7 +45,7 @@ func (x *Exporter) Broken(ctx context.Context, models, name string) (bool, error
 
 // hashAt is the hash of the artifact at a location; "" when there is none.
 func hashAt(ctx context.Context, location string) (hash string, err error) {
-	err = trained.WithBucket(ctx, location, func(b checkpoint.Bucket) error {
+	err = checkpoint.With(ctx, location, func(b checkpoint.Bucket) error {
 		names, err := b.List(ctx, "")
 		if slices.Contains(names, artifact.ManifestName) {
 			m, err := checkpoint.ReadSource(ctx, b)

@@ -60,7 +60,7 @@ func (x *Exporter) RunTask(ctx context.Context, e *proto.RemoteTask) error {
 func (x *Exporter) withStore(ctx context.Context, e *proto.RemoteTask, run func() error) error {
 	x.search.Free()
 	defer parallel.SetThreads(parallel.AllThreads())
-	err := trained.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
+	err := checkpoint.With(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 	if err != nil {
 		return fmt.Errorf("it cannot write to the model store: %w", err)
 	}
@@ -152,7 +152,7 @@ func sameStore(ctx context.Context, e *proto.RemoteTask) error {
 	if e.GetOnce() {
 		sign = e.GetName() + "/" + report.ResultFile
 	}
-	return trained.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error {
+	return checkpoint.With(ctx, e.GetModels(), func(b checkpoint.Bucket) error {
 		r, err := b.Open(ctx, sign)
 		if err != nil {
 			return fmt.Errorf("it does not reach the model store: %w", err)

@@ -43,7 +43,7 @@ func (c Candidate) withModel(ctx context.Context, location string, do func(*mode
 		return with(a, j)
 	}
 	var source *checkpoint.Source
-	err := trained.WithBucket(ctx, location, func(b checkpoint.Bucket) (err error) {
+	err := checkpoint.With(ctx, location, func(b checkpoint.Bucket) (err error) {
 		source, err = checkpoint.ReadSource(ctx, b)
 		return err
 	})

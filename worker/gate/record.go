@@ -71,7 +71,7 @@ func (r *record) store(ctx context.Context, models ...string) error {
 		if model == "" {
 			continue
 		}
-		err := trained.WithBucket(ctx, model, func(b checkpoint.Bucket) error {
+		err := checkpoint.With(ctx, model, func(b checkpoint.Bucket) error {
 			return b.Create(ctx, recordName, func(w io.Writer) error { return json.NewEncoder(w).Encode(r) })
 		})
 		if err != nil {

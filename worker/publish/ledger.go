@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"strings"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/report"
-	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // ledgerDir is where a store remembers its jobs and models, also after their clusters are gone and the models are deleted.
@@ -83,10 +81,7 @@ func (e ledgerEntry) write(ctx context.Context, suffix, line string) error {
 	if e.key == "" {
 		return nil
 	}
-	return trained.WriteFile(ctx, e.models, e.file(suffix), func(w io.Writer) error {
-		_, err := io.WriteString(w, line+"\n")
-		return err
-	})
+	return checkpoint.WriteFileAt(ctx, e.models, e.file(suffix), []byte(line+"\n"))
 }
 
 // Begin implements follower.Storage.

@@ -120,7 +120,7 @@ func (m *merger) replace(ctx context.Context, file string, events []eventlog.Sen
 		return err
 	}
 	m.changed = true
-	return trained.WithBucket(ctx, folder, func(b checkpoint.Bucket) error {
+	return checkpoint.With(ctx, folder, func(b checkpoint.Bucket) error {
 		if len(events) == 0 {
 			return b.Delete(ctx, name)
 		}

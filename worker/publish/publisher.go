@@ -193,7 +193,7 @@ func (p *Publisher) prune(ctx context.Context, models string) error {
 		if err := remember(ctx, models, name, r); err != nil {
 			return err
 		}
-		err = trained.WithBucket(ctx, models, func(b checkpoint.Bucket) error {
+		err = checkpoint.With(ctx, models, func(b checkpoint.Bucket) error {
 			if location != "" {
 				_, below := checkpoint.Split(location, 2)
 				run, _, _ := strings.Cut(below, "/")

@@ -19,7 +19,6 @@ import (
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
-	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // Arrivals returns the files that the training split names now.
@@ -79,7 +78,7 @@ func (*Publisher) Last(ctx context.Context, models string) (uint64, error) {
 
 // numbers are those of the models at a location, ascending.
 func numbers(ctx context.Context, models string) (all []uint64, err error) {
-	err = trained.WithBucket(ctx, models, func(b checkpoint.Bucket) error {
+	err = checkpoint.With(ctx, models, func(b checkpoint.Bucket) error {
 		names, err := b.List(ctx, "")
 		for _, name := range names {
 			// The number of a withdrawn model is not used again, even if somebody deletes the model.

@@ -24,7 +24,7 @@ func WithCheckpoint(ctx context.Context, location string, do func(location strin
 		return err
 	}
 	var newest checkpoint.Entry
-	err = WithBucket(ctx, location, func(b checkpoint.Bucket) error {
+	err = checkpoint.With(ctx, location, func(b checkpoint.Bucket) error {
 		m, err := checkpoint.ReadManifest(ctx, b, "")
 		if err == nil {
 			return do(location, b, m)
@@ -42,16 +42,7 @@ func WithCheckpoint(ctx context.Context, location string, do func(location strin
 		return err
 	}
 	location = checkpoint.Join(location, newest.Name)
-	return WithBucket(ctx, location, func(b checkpoint.Bucket) error { return do(location, b, newest.Manifest) })
-}
-
-// WithBucket opens what lies at a location, and closes it again.
-func WithBucket(ctx context.Context, location string, do func(checkpoint.Bucket) error) error {
-	b, err := checkpoint.Open(ctx, location)
-	if err != nil {
-		return err
-	}
-	return errors.Join(do(b), b.Close())
+	return checkpoint.With(ctx, location, func(b checkpoint.Bucket) error { return do(location, b, newest.Manifest) })
 }
 
 // CheckpointJob is the job of a checkpoint with some values replaced.
@@ -146,10 +137,7 @@ func MeasuredCheckpoint(ctx context.Context, location string, m *checkpoint.Mani
 	folder, _ := checkpoint.Split(location, 2)
 	_, name := checkpoint.Split(m.Measured, 2)
 	for _, at := range []string{checkpoint.Join(folder, name), m.Measured} {
-		err := WithBucket(ctx, at, func(b checkpoint.Bucket) error {
-			_, err := checkpoint.ReadManifest(ctx, b, "")
-			return err
-		})
+		_, _, err := checkpoint.OpenManifest(ctx, at)
 		if !errors.Is(err, checkpoint.ErrNone) && !errors.Is(err, fs.ErrNotExist) {
 			return at, err
 		}
@@ -159,5 +147,5 @@ func MeasuredCheckpoint(ctx context.Context, location string, m *checkpoint.Mani
 
 // WriteFile creates a file in the folder at a location.
 func WriteFile(ctx context.Context, location, name string, write func(io.Writer) error) error {
-	return WithBucket(ctx, location, func(b checkpoint.Bucket) error { return b.Create(ctx, name, write) })
+	return checkpoint.With(ctx, location, func(b checkpoint.Bucket) error { return b.Create(ctx, name, write) })
 }

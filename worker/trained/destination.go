@@ -36,7 +36,7 @@ func To(ctx context.Context, location string, write func(Destination) error) err
 		}
 		return write(Destination{dir, dir})
 	}
-	err = WithBucket(ctx, location, func(b checkpoint.Bucket) error {
+	err = checkpoint.With(ctx, location, func(b checkpoint.Bucket) error {
 		names, err := b.List(ctx, "")
 		if len(names) > 0 {
 			return fault.Input(fmt.Errorf("%s: %w", at.Name(), artifact.ErrExists))
@@ -101,7 +101,7 @@ func Local(ctx context.Context, location string, do func(dir string) error) erro
 }
 
 func copyFolder(ctx context.Context, from, to, last string) error {
-	return WithBucket(ctx, from, func(source checkpoint.Bucket) error {
+	return checkpoint.With(ctx, from, func(source checkpoint.Bucket) error {
 		names, err := source.List(ctx, "")
 		if err != nil {
 			return err
@@ -112,7 +112,7 @@ func copyFolder(ctx context.Context, from, to, last string) error {
 		if i := slices.Index(names, last); i >= 0 {
 			names = append(slices.Delete(names, i, i+1), last)
 		}
-		return WithBucket(ctx, to, func(target checkpoint.Bucket) error {
+		return checkpoint.With(ctx, to, func(target checkpoint.Bucket) error {
 			for _, name := range names {
 				if err := copyFile(ctx, source, target, name); err != nil {
 					return err

@@ -37,7 +37,7 @@ func EarlierEvents(ctx context.Context, from *job.From) (f *events.Folder, err e
 	if err != nil {
 		return nil, err
 	}
-	err = WithBucket(ctx, location, func(b checkpoint.Bucket) error {
+	err = checkpoint.With(ctx, location, func(b checkpoint.Bucket) error {
 		source, err := checkpoint.ReadSource(ctx, b)
 		if err != nil {
 			return err

@@ -185,7 +185,7 @@ func hashAt(ctx context.Context, location string) (hash string, err error) {
 	if e, _ := artifact.EnsembleAt(ctx, location); e != nil { // what is wrong shows below
 		return e.StateHash, nil
 	}
-	err = WithBucket(ctx, location, func(b checkpoint.Bucket) error {
+	err = checkpoint.With(ctx, location, func(b checkpoint.Bucket) error {
 		m, err := checkpoint.ReadSource(ctx, b)
 		if err == nil {
 			hash = m.StateHash
@@ -198,7 +198,7 @@ func hashAt(ctx context.Context, location string) (hash string, err error) {
 // CheckpointOf finds the checkpoint of a model in a working directory or at a place of models; "" when there is none.
 func CheckpointOf(ctx context.Context, place, hash string) (of string, err error) {
 	all := checkpoint.Join(place, CheckpointsDir)
-	err = WithBucket(ctx, all, func(b checkpoint.Bucket) error {
+	err = checkpoint.With(ctx, all, func(b checkpoint.Bucket) error {
 		entries, err := checkpoint.List(ctx, b)
 		for _, e := range entries {
 			if e.Manifest != nil && e.Manifest.StateHash == hash {

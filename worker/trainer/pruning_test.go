@@ -34,7 +34,7 @@ func TestCandidatesAreScoredWithoutTheirDroppedRows(t *testing.T) {
 			t.Errorf("table %d: norms of %d rows, %d are kept", i, n, of.Kept)
 		}
 		// The last column of a row is how often its value occurred, and with the label 1.
-		_, w, _, err := cl.states[0].Scan(run, cl.steps(), uint16(i), 0, int(of.Rows))
+		_, w, _, err := cl.states[0].Scan(false, run, cl.steps(), uint16(i), 0, int(of.Rows))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -135,7 +135,7 @@ func TestSoftThresholdsArePEPs(t *testing.T) {
 		}
 		dropped := int64(0)
 		for i, of := range survey.Tables {
-			_, w, rows, err := cl.states[0].Scan(run, cl.steps(), uint16(i), 0, 1<<20)
+			_, w, rows, err := cl.states[0].Scan(false, run, cl.steps(), uint16(i), 0, 1<<20)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -191,7 +191,7 @@ func TestSoftThresholdsOfRowsRiseAtEveryStep(t *testing.T) {
 			want -= rate * m / (1 - math.Pow(0.9, float64(step))) / (math.Sqrt(v/(1-math.Pow(0.999, float64(step)))) + 1e-8)
 		}
 		for i := range 6 {
-			_, w, rows, err := cl.states[0].Scan(run, cl.steps(), uint16(i), 0, 1<<20)
+			_, w, rows, err := cl.states[0].Scan(false, run, cl.steps(), uint16(i), 0, 1<<20)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -248,7 +248,7 @@ func TestEveryRowMayHaveAThreshold(t *testing.T) {
 		all := make([]float64, len(survey.Tables))
 		for i := range all {
 			all[i] = float64(survey.Thresholds[i])
-			_, w, rows, err := cl.states[0].Scan(run, 1, uint16(i), 0, 1<<20)
+			_, w, rows, err := cl.states[0].Scan(false, run, 1, uint16(i), 0, 1<<20)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -275,7 +275,7 @@ func TestEveryRowMayHaveAThreshold(t *testing.T) {
 	}
 	differ := false
 	for i, of := range survey.Tables {
-		_, w, rows, err := cl.states[0].Scan(run, cl.steps(), uint16(i), 0, 1<<20)
+		_, w, rows, err := cl.states[0].Scan(false, run, cl.steps(), uint16(i), 0, 1<<20)
 		if err != nil {
 			t.Fatal(err)
 		}

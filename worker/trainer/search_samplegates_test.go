@@ -156,7 +156,7 @@ func TestSamplesTrainTheDimensionsOfTheirCluster(t *testing.T) {
 	first := newCluster(t, parse(t, sets...), 1)
 	seen := 0
 	for table := range 6 {
-		keys, _, _, err := cl.states[0].Scan(run, cl.steps(), uint16(table), 0, 1000)
+		keys, _, _, err := cl.states[0].Scan(false, run, cl.steps(), uint16(table), 0, 1000)
 		if err != nil {
 			t.Fatal(err)
 		}

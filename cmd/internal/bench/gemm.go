@@ -25,7 +25,7 @@ func (p product) run(v *vectors) {
 		ldb = p.k
 	}
 	if p.bf16 {
-		gemm.GemmBF16(p.transA, p.transB, p.m, p.n, p.k, v.x, lda, v.y, ldb, v.z, p.n)
+		gemm.GemmBF16(p.transA, p.transB, p.m, p.n, p.k, v.x, lda, v.y, ldb, v.z, p.n, gemm.Epilogue{})
 	} else {
 		gemm.Gemm(p.transA, p.transB, p.m, p.n, p.k, v.x, lda, v.y, ldb, v.z, p.n, false)
 	}

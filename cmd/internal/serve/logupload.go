@@ -44,7 +44,7 @@ func (l *requestLog) uploadTo(ctx context.Context, location string) error {
 		l.dir, err = os.MkdirTemp("", "fathom-log-")
 	}
 	if err != nil {
-		return errors.Join(err, to.Close())
+		return err
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	l.uploads = &uploads{of: l, to: to, waiting: make(chan upload, uploadsMax), cancel: cancel, done: make(chan struct{})}
@@ -117,7 +117,7 @@ func (u *uploads) close() {
 	close(u.waiting)
 	defer time.AfterFunc(logPause, u.cancel).Stop()
 	<-u.done
-	if err := errors.Join(u.to.Close(), os.RemoveAll(u.of.dir)); err != nil {
+	if err := os.RemoveAll(u.of.dir); err != nil {
 		u.of.log.Warn("the temporary directory of the request log could not be removed", "error", err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/fathom-train/fathom/deploy/plan"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/ps"
+	"github.com/fathom-train/fathom/ps/machine"
 )
 
 // serversPercent is what all parameter servers of a local cluster together may
@@ -64,7 +64,7 @@ type Options struct {
 
 // StartLocal starts a job's processes on this machine.
 func StartLocal(ctx context.Context, j *job.Job, dir string, o Options, restarted func(process string, times int)) (Cluster, error) {
-	p, err := plan.New(j, plan.Options{LogLevel: cmp.Or(o.LogLevel, "info"), ProfileDir: o.ProfileDir, Insecure: o.Insecure, DataRoot: o.DataRoot, MemoryBytes: ps.MachineMemory(),
+	p, err := plan.New(j, plan.Options{LogLevel: cmp.Or(o.LogLevel, "info"), ProfileDir: o.ProfileDir, Insecure: o.Insecure, DataRoot: o.DataRoot, MemoryBytes: machine.Memory(),
 		MemoryPercent: max(1, serversPercent/j.Spec.Cluster.PS), Threads: max(1, runtime.GOMAXPROCS(0)/j.Spec.Cluster.Workers)})
 	if err != nil {
 		return nil, err

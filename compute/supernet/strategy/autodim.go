@@ -1,13 +1,16 @@
 package strategy
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // AutoDim is the strategy of learned probabilities of the widths.
 const AutoDim = "autodim"
 
 var autoDimDefinition = Definition{
 	Name: AutoDim, About: "learns a probability for each candidate dimension on the validation split (experimental)",
-	Learns: HeldGates, GateDefaults: func(g *Gates) { setDefault(&g.LearningRate, 0.02) },
+	Learns: HeldGates, GateDefaults: func(g *Gates) { g.LearningRate = cmp.Or(g.LearningRate, 0.02) },
 	gates: func(f Field) int { return len(f.Choices) }, begin: once(autodim),
 }
 

@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -40,27 +41,15 @@ type Config struct {
 
 // WithDefaults fills in what was left at zero.
 func (c Config) WithDefaults() Config {
-	if c.Strategy == "" {
-		c.Strategy = Evolution
-	}
+	c.Strategy = cmp.Or(c.Strategy, Evolution)
 	if c.WeightBytes == 0 && c.RowBytes == nil {
 		c.WeightBytes = 4
 	}
-	if c.Generations == 0 {
-		c.Generations = 30
-	}
-	if c.Population == 0 {
-		c.Population = 20
-	}
-	if c.Archive == 0 {
-		c.Archive = 15
-	}
-	if c.Mutation == 0 {
-		c.Mutation = 0.1
-	}
-	if c.Screen == 0 {
-		c.Screen = 0.25
-	}
+	c.Generations = cmp.Or(c.Generations, 30)
+	c.Population = cmp.Or(c.Population, 20)
+	c.Archive = cmp.Or(c.Archive, 15)
+	c.Mutation = cmp.Or(c.Mutation, 0.1)
+	c.Screen = cmp.Or(c.Screen, 0.25)
 	return c
 }
 

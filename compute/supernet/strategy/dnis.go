@@ -1,16 +1,18 @@
 package strategy
 
+import "cmp"
+
 // DNIS is the strategy of soft gates.
 const DNIS = "dnis"
 
 var dnisDefinition = Definition{
 	Name: DNIS, About: "learns a soft dimension per field on the validation split (experimental)",
 	Learns: HeldGates, GateDefaults: func(g *Gates) {
-		setDefault(&g.Kind, GatePrefix)
+		g.Kind = cmp.Or(g.Kind, GatePrefix)
 		if g.Kind == GatePrefix {
-			setDefault(&g.Penalty, 0.1)
+			g.Penalty = cmp.Or(g.Penalty, 0.1)
 		} else {
-			setDefault(&g.LearningRate, 0.01)
+			g.LearningRate = cmp.Or(g.LearningRate, 0.01)
 		}
 	},
 	gates: func(Field) int { return 1 }, begin: once(dnis),
@@ -23,11 +25,6 @@ func dnis(s Space, limit int64, shares []float64) []Candidate {
 	if s.Fields[0].Worth != nil {
 		return dimensions(s, limit, shares)
 	}
-	return prefixes(s, limit, shares)
-}
-
-// prefixes reads the widths off soft prefix gates (DNIS, Cheng et al. 2020, in its
-// structured form, without gates for blocks of values).
-func prefixes(s Space, limit int64, shares []float64) []Candidate {
+	// The structured form of DNIS (Cheng et al. 2020), without gates for blocks of values.
 	return scaled(s, limit, shares, func(f Field) float64 { return float64(f.Gates[0]) })
 }

@@ -13,13 +13,9 @@ const (
 )
 
 var (
-	evolutionDefinition = Definition{Name: Evolution, About: "runs an evolutionary search with elitism, crossover and mutation, following OptEmbed", Precisions: true, begin: beginEvolution}
-	guidedDefinition    = Definition{Name: Guided, About: "runs the same search, and picks offspring with a regression on the results so far", Precisions: true, begin: beginEvolution}
+	evolutionDefinition = Definition{Name: Evolution, About: "runs an evolutionary search with elitism, crossover and mutation, following OptEmbed", Precisions: true, begin: newEvolution}
+	guidedDefinition    = Definition{Name: Guided, About: "runs the same search, and picks offspring with a regression on the results so far", Precisions: true, begin: newEvolution}
 )
-
-func beginEvolution(cfg Config, space Space, limit int64) Strategy {
-	return newEvolution(cfg, space, limit)
-}
 
 // evolution is a search like OptEmbed's (Lyu et al. 2022, section 3.4); the archive and the
 // crossover by field are those of a later implementation, not of the authors': the archive of
@@ -43,7 +39,7 @@ type evolution struct {
 	first []Strategy
 }
 
-func newEvolution(cfg Config, space Space, limit int64) *evolution {
+func newEvolution(cfg Config, space Space, limit int64) Strategy {
 	e := &evolution{cfg: cfg, space: space, limit: limit, archive: Archive{Size: cfg.Archive}, seen: map[Candidate]bool{}}
 	if cfg.SeedSensitivity {
 		e.first = append(e.first, newSensitivity(space, limit))

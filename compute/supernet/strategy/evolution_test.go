@@ -40,7 +40,7 @@ func TestTheBestIsNeverLostOrMutated(t *testing.T) {
 func TestCrossoverMixesAllFieldsOfTheWholeArchive(t *testing.T) {
 	t.Parallel()
 	space := testSpace()
-	e := newEvolution(Config{}.WithDefaults(), space, math.MaxInt64)
+	e := newEvolution(Config{}.WithDefaults(), space, math.MaxInt64).(*evolution)
 	for i := range 15 {
 		w := make([]int, len(space.Fields))
 		for f := range w {
@@ -85,7 +85,7 @@ func TestCrossoverMixesAllFieldsOfTheWholeArchive(t *testing.T) {
 func TestMutationReachesEveryWidthOfEveryField(t *testing.T) {
 	t.Parallel()
 	space := testSpace()
-	e := newEvolution(Config{}.WithDefaults(), space, math.MaxInt64)
+	e := newEvolution(Config{}.WithDefaults(), space, math.MaxInt64).(*evolution)
 	parent := []Trial{{Candidate: space.Largest()}}
 	d := &draws{stream: 5}
 	reached := map[[2]int]int{}

@@ -74,11 +74,7 @@ func dimensions(s Space, limit int64, shares []float64) []Candidate {
 		}
 		return s.AtMost(widths)
 	}
-	var made []Candidate
-	for _, most := range sizes(s, min(limit, s.Size(at(1))), shares) {
-		made = add(made, bisect(s, most, at, 0, 1))
-	}
-	return made
+	return bisectAll(s, limit, shares, at)
 }
 
 // scaled multiplies the widths that were learned by the same factor, the largest that keeps
@@ -91,16 +87,21 @@ func scaled(s Space, limit int64, shares []float64, learned func(f Field) float6
 		}
 		return s.AtMost(widths)
 	}
-	var made []Candidate
+	return bisectAll(s, limit, shares, at)
+}
+
+// bisectAll returns the different candidates that bisect finds for shares of a limit.
+func bisectAll(s Space, limit int64, shares []float64, at func(scale float64) Candidate) (made []Candidate) {
 	for _, most := range sizes(s, min(limit, s.Size(at(1))), shares) {
-		made = add(made, bisect(s, most, at, 0, 1))
+		made = add(made, bisect(s, most, at))
 	}
 	return made
 }
 
-// bisect returns the candidate at the largest scale in [lo, hi] that keeps a
+// bisect returns the candidate at the largest scale in [0, 1] that keeps a
 // limit; sizes grow with the scale. None keeps it: the smallest candidate.
-func bisect(s Space, limit int64, at func(scale float64) Candidate, lo, hi float64) Candidate {
+func bisect(s Space, limit int64, at func(scale float64) Candidate) Candidate {
+	lo, hi := 0.0, 1.0
 	if c := at(hi); s.Size(c) <= limit {
 		return c
 	}

@@ -24,10 +24,3 @@ const (
 	GatePrefix    = "prefix"
 	GateDimension = "dimension"
 )
-
-// setDefault sets what is still at its zero value.
-func setDefault[T comparable](v *T, to T) {
-	if zero := *new(T); *v == zero {
-		*v = to
-	}
-}

@@ -1,5 +1,7 @@
 package strategy
 
+import "cmp"
+
 // IHAS is the strategy of gates of single samples.
 const IHAS = "ihas"
 
@@ -11,10 +13,10 @@ const IHAS = "ihas"
 var ihasDefinition = Definition{
 	Name: IHAS, About: "clusters the records and gives each cluster its own dimensions, also in the final model (experimental)",
 	Learns: SampleGates, GateDefaults: func(g *Gates) {
-		setDefault(&g.LearningRate, 0.001)
-		setDefault(&g.Penalty, 0.03)
-		setDefault(&g.Clusters, 4)
-		setDefault(&g.Hidden, 32)
+		g.LearningRate = cmp.Or(g.LearningRate, 0.001)
+		g.Penalty = cmp.Or(g.Penalty, 0.03)
+		g.Clusters = cmp.Or(g.Clusters, 4)
+		g.Hidden = cmp.Or(g.Hidden, 32)
 	},
 	gates: func(Field) int { return 1 }, begin: once(dnis),
 }

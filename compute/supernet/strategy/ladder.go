@@ -15,7 +15,7 @@ var ladderDefinition = Definition{
 	Name: Ladder, About: "measures how much each field and its rare values contribute, and divides the budget among rows, dimensions and precision accordingly",
 	Precisions: true, Continues: true, complete: true,
 	begin: func(cfg Config, s Space, limit int64) Strategy {
-		return &ladder{space: s, limit: limit, several: cfg.Pareto || cfg.Tolerance > 0, told: map[Candidate]Trial{}}
+		return &ladder{space: s, limit: limit, several: cfg.Pareto || cfg.Tolerance > 0, probing: probing{told: map[Candidate]Trial{}}}
 	},
 }
 
@@ -26,9 +26,8 @@ type ladder struct {
 	limit int64
 	// several: candidates of smaller sizes are wanted, too, and scores choose among them.
 	several bool
-	stage   int
-	told    map[Candidate]Trial
-	chosen  []Candidate
+	probing
+	chosen []Candidate
 }
 
 // Ask implements Strategy.
@@ -41,21 +40,6 @@ func (l *ladder) Ask() []Candidate {
 		return l.chosen
 	}
 	return nil
-}
-
-// Finalists implements Strategy: what probes lose are differences, for which the part of the split does.
-func (l *ladder) Finalists(trials []Trial) []Trial {
-	if l.stage == 1 {
-		return trials[:1]
-	}
-	return trials
-}
-
-// Tell implements Strategy.
-func (l *ladder) Tell(trials []Trial) {
-	for _, t := range trials {
-		l.told[t.Candidate] = t
-	}
 }
 
 // named implements namer.

@@ -208,21 +208,12 @@ func rankCorrelation(a, b []int) float64 {
 }
 
 func ranks(v []int) []float64 {
-	order := make([]int, len(v))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortFunc(order, func(i, j int) int { return cmp.Compare(v[i], v[j]) })
+	sorted := slices.Sorted(slices.Values(v))
 	r := make([]float64, len(v))
-	for lo := 0; lo < len(order); {
-		hi := lo
-		for hi < len(order) && v[order[hi]] == v[order[lo]] {
-			hi++
-		}
-		for _, i := range order[lo:hi] {
-			r[i] = float64(lo+hi-1) / 2
-		}
-		lo = hi
+	for i, x := range v {
+		lo, _ := slices.BinarySearch(sorted, x)
+		hi, _ := slices.BinarySearch(sorted, x+1)
+		r[i] = float64(lo+hi-1) / 2
 	}
 	return r
 }

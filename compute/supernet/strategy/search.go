@@ -72,7 +72,7 @@ func (s *Search) advance() {
 		if s.whole = s.cfg.Screen >= 1; len(s.open) > 0 || !s.whole && s.finals() {
 			return
 		}
-		s.deliver()
+		s.strategy.Tell(s.told())
 	}
 }
 
@@ -87,9 +87,6 @@ func (s *Search) finals() bool {
 	}
 	return len(s.open) > 0
 }
-
-// deliver tells the strategy the generation that has all its scores.
-func (s *Search) deliver() { s.strategy.Tell(s.told()) }
 
 // told are the trials of the generation under way.
 func (s *Search) told() []Trial {
@@ -147,7 +144,7 @@ func (s *Search) Tell(scores []Score) error {
 	if !s.whole && s.finals() {
 		return nil
 	}
-	s.deliver()
+	s.strategy.Tell(s.told())
 	s.advance()
 	return nil
 }

@@ -18,25 +18,18 @@ var sensitivityDefinition = Definition{
 type sensitivity struct {
 	space Space
 	limit int64
-	stage int
 	// base is what single fields are narrowed from; probes are the narrowed ones.
 	base   Candidate
-	probes []probe
-	told   map[Candidate]Trial
-}
-
-// probe is one field at one narrower choice.
-type probe struct {
-	field, choice int
-	candidate     Candidate
+	probes []Candidate
+	probing
 }
 
 func newSensitivity(space Space, limit int64) *sensitivity {
-	s := &sensitivity{space: space, limit: limit, base: space.Largest(), told: map[Candidate]Trial{}}
+	s := &sensitivity{space: space, limit: limit, base: space.Largest(), probing: probing{told: map[Candidate]Trial{}}}
 	for f, field := range space.Fields {
-		for i, w := range field.Choices {
+		for _, w := range field.Choices {
 			if w < s.base.Width(f) {
-				s.probes = append(s.probes, probe{f, i, s.base.With(f, w)})
+				s.probes = append(s.probes, s.base.With(f, w))
 			}
 		}
 	}
@@ -48,31 +41,11 @@ func (s *sensitivity) Ask() []Candidate {
 	s.stage++
 	switch s.stage {
 	case 1:
-		c := []Candidate{s.base}
-		for _, p := range s.probes {
-			c = append(c, p.candidate)
-		}
-		return c
+		return append([]Candidate{s.base}, s.probes...)
 	case 2:
 		return s.greedy()
 	}
 	return nil
-}
-
-// Finalists implements Strategy: costs are differences, so the part of the split
-// does for all that is narrowed; what is combined may win.
-func (s *sensitivity) Finalists(trials []Trial) []Trial {
-	if s.stage == 1 {
-		return trials[:1]
-	}
-	return trials
-}
-
-// Tell implements Strategy.
-func (s *sensitivity) Tell(trials []Trial) {
-	for _, t := range trials {
-		s.told[t.Candidate] = t
-	}
 }
 
 // cost is the merit lost when a field is narrowed to a choice; what costs nothing,

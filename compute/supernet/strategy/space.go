@@ -274,11 +274,8 @@ func (s Space) Contains(c Candidate) bool {
 
 // Parameters is the exact number of embedding weights that a candidate keeps.
 func (s Space) Parameters(c Candidate) int64 {
-	kept := make([]int64, s.Tables())
-	for t := range kept {
-		kept[t] = s.Level(c, t).Kept
-	}
-	return supernet.Parameters(kept, s.Widths(c))
+	s.RowBytes = nil
+	return s.Size(c)
 }
 
 // Size is what a budget limits: the bytes of a candidate where the space has RowBytes, else Parameters.

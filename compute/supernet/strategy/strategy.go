@@ -126,3 +126,25 @@ func (d Definition) check(cfg Config, s Space) error {
 	}
 	return nil
 }
+
+// probing is part of a strategy with two generations: it measures what probes lose against the supernet, which comes first,
+// and then proposes candidates by that.
+type probing struct {
+	stage int
+	told  map[Candidate]Trial
+}
+
+// Finalists implements Strategy: what probes lose are differences, for which the part of the split does.
+func (p *probing) Finalists(trials []Trial) []Trial {
+	if p.stage == 1 {
+		return trials[:1]
+	}
+	return trials
+}
+
+// Tell implements Strategy.
+func (p *probing) Tell(trials []Trial) {
+	for _, t := range trials {
+		p.told[t.Candidate] = t
+	}
+}

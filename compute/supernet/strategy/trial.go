@@ -99,13 +99,7 @@ func compare(a, b Trial) int {
 
 // within returns the trials that keep a limit and were scored on the whole split.
 func within(trials []Trial, limit int64) []Trial {
-	var kept []Trial
-	for _, t := range trials {
-		if t.size() <= limit && !t.Partial {
-			kept = append(kept, t)
-		}
-	}
-	return kept
+	return slices.DeleteFunc(slices.Clone(trials), func(t Trial) bool { return t.size() > limit || t.Partial })
 }
 
 // spending returns, of trials within a limit, those that use nearly all of it; all, if none does.

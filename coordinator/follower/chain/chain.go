@@ -122,9 +122,9 @@ type Link struct {
 	Revision *Revision `json:"revision,omitempty"`
 	// Age is that of its job's calendar, in seconds.
 	Age int64 `json:"age,omitempty"`
-	// Contest says whether it continues from a retrained model, and why. Fresh is the retraining that follows it, if any.
-	Contest string `json:"contest,omitempty"`
-	Fresh   *Fresh `json:"fresh,omitempty"`
+	// Comparison says whether it continues from a retrained model, and why. Fresh is the retraining that follows it, if any.
+	Comparison string `json:"contest,omitempty"`
+	Fresh      *Fresh `json:"fresh,omitempty"`
 	// Dropped: the model before it was retrained, and it does not continue from that.
 	Dropped bool `json:"dropped,omitempty"`
 

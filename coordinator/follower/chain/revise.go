@@ -51,7 +51,7 @@ func (c Chain) Progress(of Link) (p Progress) {
 			return Progress{Read: true, Served: true}
 		}
 		if p.Read {
-			p.Refused = cmp.Or(l.Contest, "the retrained model is not used")
+			p.Refused = cmp.Or(l.Comparison, "the retrained model is not used")
 		}
 		p.Read = l.Fresh != nil && l.Fresh.Why == ""
 		if l.Fresh != nil && !p.Read {
@@ -301,7 +301,7 @@ func (p *Plan) Deleted() []Link {
 		own := among(filesOf(deleted), l.Files)
 		l = c.revised(l.withDeleted(own), Called(own)+" has been deleted")
 		// A date after the newest was wrong, so the real day of that date will replace nothing. The next update may bring the
-		// same records under their right date, on which no contest with the model that has learned them would be fair.
+		// same records under their right date, on which no comparison with the model that has learned them would be fair.
 		for i, f := range l.Files {
 			if f.Deleted && f.Oldest > t.newest {
 				l.Files[i].Span = timespan.Span{}

@@ -1,24 +1,13 @@
-// Package stored reaches the checkpoints and models that a coordinator knows by their locations.
+// Package stored checks the locations of the checkpoints and models that a coordinator is told.
 package stored
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
-
-// With opens a location for the time of a call.
-func With(ctx context.Context, location string, f func(checkpoint.Bucket) error) error {
-	b, err := checkpoint.Open(ctx, location)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f(b), b.Close())
-}
 
 // CheckLocation wants a location that means the same in every process.
 func CheckLocation(location string) error {

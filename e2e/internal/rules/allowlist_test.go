@@ -10,7 +10,7 @@ import (
 var unconfined = map[string]string{
 	"ps":                                        "a server's own data directory",
 	"ps/replica":                                "the same",
-	"ps/internal/machine":                       "the kernel's files",
+	"ps/machine":                                "the kernel's files",
 	"ps/filelock":                               "this test checks its callers",
 	"ps/newfile":                                "it only creates files, in folders that its callers have checked",
 	"ps/bucket/allowlist.go":                    "the allowlist itself",

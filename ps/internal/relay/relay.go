@@ -80,11 +80,6 @@ func floats(b []byte) []float32 {
 	return unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(b))), len(b)/4)
 }
 
-// Bytes returns the memory of numbers, which is how a piece has them.
-func Bytes(v []float32) []byte {
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(v))), 4*len(v))
-}
-
 // open forgets the steps that are over, and refuses a request for one of them.
 func (r *Relay) open(req *proto.RelayRequest) error {
 	if n := req.GetJobLanes(); n == 0 || n > fsm.MaxLanes {

@@ -8,11 +8,12 @@ import (
 
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/fsm"
+	"github.com/fathom-train/fathom/ps/wire"
 )
 
 func request(step uint64, jobLanes int, b branch, values ...float32) *proto.RelayRequest {
 	return &proto.RelayRequest{Step: step, JobLanes: uint32(jobLanes), Lane: b.first, Lanes: b.lanes,
-		Pieces: []*proto.RelayPiece{{Words: 1, Values: Bytes(values)}}}
+		Pieces: []*proto.RelayPiece{{Words: 1, Values: wire.Bytes(values)}}}
 }
 
 // tree adds numbers as the shards do.

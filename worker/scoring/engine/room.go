@@ -8,12 +8,13 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/ps/machine"
 )
 
 // checkRoom refuses a model that does not fit beside what this process holds: while models change
 // there are two. Loading it would end the process, and with it the model in service.
 func checkRoom(m *artifact.Manifest) error {
-	limit, resident, need := artifact.MemoryLimit(), Resident(), uint64(0)
+	limit, resident, need := machine.Memory(), Resident(), uint64(0)
 	for _, t := range m.Tables {
 		if m.Compact() { // opening it has taken all that it needs
 			break
@@ -36,7 +37,7 @@ func checkRoom(m *artifact.Manifest) error {
 // those that come during a collection are late by milliseconds: they must be far fewer than one in a hundred.
 // It stays far below GOMEMLIMIT, near which the collector would never rest.
 func GarbageBytes() int {
-	byMachine := int64(min(max(artifact.MemoryLimit()/32, 32<<20), 256<<20))
+	byMachine := int64(min(max(machine.Memory()/32, 32<<20), 256<<20))
 	return int(min(byMachine, debug.SetMemoryLimit(-1)/8))
 }
 

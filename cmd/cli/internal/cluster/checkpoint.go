@@ -73,7 +73,7 @@ func newCheckpointList(a *app.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return trained.WithBucket(cmd.Context(), location, func(b checkpoint.Bucket) error {
+			return checkpoint.With(cmd.Context(), location, func(b checkpoint.Bucket) error {
 				all, err := checkpoint.List(cmd.Context(), b)
 				if err != nil {
 					return err
@@ -185,7 +185,7 @@ those is deleted.`,
 				return err
 			}
 			above, name := checkpoint.Split(location, 2)
-			return trained.WithBucket(ctx, above, func(b checkpoint.Bucket) error {
+			return checkpoint.With(ctx, above, func(b checkpoint.Bucket) error {
 				// Named exactly: the newest is never meant by chance.
 				_, err := checkpoint.ReadManifest(ctx, b, name)
 				if errors.Is(err, checkpoint.ErrNone) {

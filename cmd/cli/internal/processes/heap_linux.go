@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"unsafe"
 
-	"github.com/fathom-train/fathom/ps"
+	"github.com/fathom-train/fathom/ps/machine"
 )
 
 // hugeHeapMax is how much of the heap gets huge pages. The buffers of a step are in its first part, and large caches ask by themselves.
@@ -23,7 +23,7 @@ var useHugePages = sync.OnceFunc(func() {
 		return
 	}
 	// Go has no setting for this. But advice stays with an address, and Go uses free addresses before it maps new ones.
-	_ = syscall.Madvise(uncleared(int(min(hugeHeapMax, ps.MachineMemory()/4))), syscall.MADV_HUGEPAGE) // advice only
+	_ = syscall.Madvise(uncleared(int(min(hugeHeapMax, machine.Memory()/4))), syscall.MADV_HUGEPAGE) // advice only
 	debug.FreeOSMemory()
 })
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps"
+	"github.com/fathom-train/fathom/ps/machine"
 )
 
 // memoryLimit is the --memory-limit flag: bytes, with a unit if wanted, or a
@@ -32,7 +33,7 @@ var errMemory = errors.New(`want bytes such as 8GiB or 512MiB, a share such as 4
 
 // Set reads a limit.
 func (m *memoryLimit) Set(s string) error {
-	bytes, ok := job.ParseBytes(s, ps.MachineMemory())
+	bytes, ok := job.ParseBytes(s, machine.Memory())
 	if !ok && s != "none" {
 		return errMemory
 	}

@@ -3,11 +3,11 @@ package processes
 import (
 	"testing"
 
-	"github.com/fathom-train/fathom/ps"
+	"github.com/fathom-train/fathom/ps/machine"
 )
 
 func TestMemoryLimitIsRead(t *testing.T) {
-	machine := ps.MachineMemory()
+	machine := machine.Memory()
 	for text, want := range map[string]uint64{
 		"none": 0, "1000": 1000, "8GB": 8e9, "512MiB": 512 << 20, "1.5GiB": 3 << 29, "2TiB": 2 << 40, "50%": machine / 2,
 	} {

@@ -15,7 +15,7 @@ import (
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/deploy/plan"
 	"github.com/fathom-train/fathom/proto/identity"
-	"github.com/fathom-train/fathom/ps"
+	"github.com/fathom-train/fathom/ps/machine"
 	"github.com/fathom-train/fathom/worker"
 	"github.com/fathom-train/fathom/worker/finish"
 )
@@ -36,7 +36,7 @@ func NewWorker(a *app.App, hold func(ctx context.Context, step uint64) error) *c
 			}
 			useHugePages()
 			BoundGarbage()
-			if memory := ps.MachineMemory(); memory > 0 && os.Getenv("GOMEMLIMIT") == "" { // whoever sets that has sized the worker
+			if memory := machine.Memory(); memory > 0 && os.Getenv("GOMEMLIMIT") == "" { // whoever sets that has sized the worker
 				debug.SetMemoryLimit(int64(memory / 10 * 9))
 				cfg.CacheBytesMax = cmp.Or(cfg.CacheBytesMax, int64(plan.CacheLimit(memory, 1, 0)))
 			}

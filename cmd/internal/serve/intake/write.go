@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -75,7 +76,7 @@ func (w *writer) create(ctx context.Context, name string, write func(io.Writer) 
 	if err != nil {
 		return err
 	}
-	return errors.Join(b.Create(ctx, name, write), b.Close())
+	return b.Create(ctx, name, write)
 }
 
 // add returns the batch of the events, or nil if too many wait.
@@ -88,10 +89,7 @@ func (w *writer) add(events []eventlog.SentEvent, urgent bool) *batch {
 	w.next.events, w.waiting = append(w.next.events, events...), w.waiting+len(events)
 	w.metrics.waiting.Set(float64(w.waiting))
 	if urgent || w.waiting > waitingMax/4 {
-		select {
-		case w.soon <- struct{}{}:
-		default:
-		}
+		parallel.Wake(w.soon)
 	}
 	return w.next
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -21,7 +20,6 @@ import (
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // The guesses of fathom init change with the data, and a model must keep its features from day to day. So a short job is
@@ -170,8 +168,5 @@ func (w Whole) KeepGuesses(ctx context.Context, store string) error {
 	if w.unstored == nil {
 		return nil
 	}
-	return trained.WriteFile(ctx, store, guessesFile, func(to io.Writer) error {
-		_, err := to.Write(w.unstored)
-		return err
-	})
+	return checkpoint.WriteFileAt(ctx, store, guessesFile, w.unstored)
 }

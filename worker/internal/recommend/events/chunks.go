@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -61,7 +60,6 @@ func (w *piece) readChunks(ctx context.Context, f func(user uint64, events []Eve
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, b.Close()) }()
 	for share, chunks := range w.Chunks {
 		for chunk := range chunks {
 			section, err := readSection(ctx, b, chunkName(share, chunk), w.Number)

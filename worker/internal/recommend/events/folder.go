@@ -18,6 +18,7 @@ import (
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/machine"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/internal/huge"
 )
@@ -84,7 +85,7 @@ func LoadCounts(ctx context.Context, of *artifact.About, name string) (*Counts, 
 		return nil, errDamaged
 	}
 	file := of.Attached[i]
-	if limit := cmp.Or(artifact.MemoryLimit(), math.MaxUint32); uint64(file.Bytes) > limit { // a damaged manifest may give any size
+	if limit := cmp.Or(machine.Memory(), math.MaxUint32); uint64(file.Bytes) > limit { // a damaged manifest may give any size
 		return nil, fmt.Errorf("%s should have %s bytes, and this process has %s of memory", name, show.Grouped(file.Bytes), show.Grouped(limit))
 	}
 	content := huge.Make[byte](int(file.Bytes))
@@ -125,7 +126,7 @@ func (f *Folder) create(ctx context.Context, name string, write func(io.Writer) 
 	if err == nil {
 		f.Files = append(f.Files, artifact.File{Name: name, Bytes: sum.bytes, SHA256: fmt.Sprintf("%x", sum.Sum(nil))})
 	}
-	return errors.Join(err, b.Close())
+	return err
 }
 
 type summed struct {
@@ -157,7 +158,7 @@ func (f *Folder) finish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(checkpoint.Delete(ctx, b, strings.TrimSuffix(scratch, "/")), b.Close())
+	return checkpoint.Delete(ctx, b, strings.TrimSuffix(scratch, "/"))
 }
 
 func inputError(format string, a ...any) error {

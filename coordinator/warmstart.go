@@ -40,7 +40,7 @@ func (l *leader) readModel(ctx context.Context, location string) (at string, of 
 		}
 	}
 	at = cmp.Or(at, location)
-	err = stored.With(ctx, at, func(b checkpoint.Bucket) (err error) {
+	err = checkpoint.With(ctx, at, func(b checkpoint.Bucket) (err error) {
 		of, err = checkpoint.ReadSource(ctx, b)
 		return err
 	})
@@ -84,7 +84,7 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 		return nil, err
 	}
 	p := &predecessor{job: next, source: of, origin: origin{Location: location, Step: of.Step, Hash: of.StateHash,
-		Heir: true, Version: version, Artifact: of.Artifact, Frozen: map[string]string{}, Missing: checkpoint.EverMissing(of.Fields)}}
+		WarmStart: true, Version: version, Artifact: of.Artifact, Frozen: map[string]string{}, Missing: checkpoint.EverMissing(of.Fields)}}
 	changes, err := next.Changes(before)
 	if err != nil {
 		return nil, err
@@ -223,16 +223,16 @@ func (r *run) restoreSource() *proto.RestoreSource {
 	var s *proto.RestoreSource
 	from := r.position.origin
 	if from != nil {
-		s = &proto.RestoreSource{Location: from.Location, Step: from.Step, Heir: from.Heir, Version: from.Version, Artifact: from.Artifact, Chained: from.Chained}
+		s = &proto.RestoreSource{Location: from.Location, Step: from.Step, Heir: from.WarmStart, Version: from.Version, Artifact: from.Artifact, Chained: from.Chained}
 		if from.Rearranged {
 			s.RearrangeFor = r.stageSpec
 		}
 		s.Amends = from.Chained && from.Amends
-		if from.Heir && !r.position.inFinalStage() && r.job.Calendar() != nil {
+		if from.WarmStart && !r.position.inFinalStage() && r.job.Calendar() != nil {
 			s.ForgetFor = r.stageSpec
 		}
 	}
-	if len(r.job.Spec.Data.Begun()) > 0 && (from == nil || from.Heir) {
+	if len(r.job.Spec.Data.Begun()) > 0 && (from == nil || from.WarmStart) {
 		if s == nil {
 			s = &proto.RestoreSource{Heir: true}
 		}
