@@ -116,7 +116,7 @@ func (s *Spec) prepareForRules(given func(path string) bool) (paths []string) {
 }
 
 // prepareWithoutRules turns stale gradients off for a job with defaults: none. It returns the settings that such a job
-// still leaves open: how the work is divided, and the shape that a warm start inherits.
+// still leaves open: how the work is divided, and the shape and the batch statistics that a warm start keeps.
 func (s *Spec) prepareWithoutRules() []string {
 	if s.Train.Mode != ModeAsync {
 		setDefault(&s.Train.PipelineDepth, new(0))
@@ -127,7 +127,7 @@ func (s *Spec) prepareWithoutRules() []string {
 	}
 	paths := []string{autoLanes, autoShuffle}
 	if s.From != nil {
-		paths = append(paths, autoHidden)
+		paths = append(paths, autoHidden, autoFixedNorm)
 	}
 	return paths
 }
