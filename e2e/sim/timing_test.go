@@ -90,11 +90,11 @@ func (m *timing) write(s *stream, b []byte) (int, error) {
 // callCost is what one side spends on a request or a reply.
 func (m *timing) callCost(message any) float64 {
 	of, _ := message.(pb.Message)
-	return m.Prices().Call/2 + m.whole(pb.Size(of))*m.Prices().Byte
+	return cost.Prices.Call/2 + m.whole(pb.Size(of))*m.Prices().Byte
 }
 
 func (m *timing) server(cfg *ps.Config, d *disk) {
-	price := m.Prices()
+	price := cost.Prices
 	cfg.SnapshotBytes, cfg.DiskTimeout = math.MaxInt32, time.Minute
 	cfg.ServerOptions = append(cfg.ServerOptions, grpc.ChainUnaryInterceptor(
 		func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {

@@ -16,6 +16,7 @@ func TestHeldOutRecordsAreDecodedSparingly(t *testing.T) {
 	text := "label,a,b\n" + lines(units*source.BlockRows, func(i int) string { return fmt.Sprintf("%d,%d,x\n", uint32(i*2654435761)>>31, i) })
 	d := filesOf(t, "csv", map[string]string{"train.csv": text})
 	d.Holdout = &job.Holdout{Valid: 0.1, Test: 0.1}
+	d.Identity.By = job.ByPosition // the bounds below count the fingerprints that span two units in this draw
 	alone := open(t, d)
 	want, err := alone.splits["valid"].Fingerprints(t.Context(), 0, 1)
 	if err != nil || len(want) != fingerprintsEach {

@@ -18,8 +18,8 @@ func FirstPass(j Job, m Machines, records int64, workers int) float64 {
 // Evaluation returns the seconds in which some workers score records, for which they decode so many.
 func Evaluation(j Job, m Machines, scored, decoded int64, workers int) float64 {
 	n := float64(scored)
-	values := n * float64(j.Fields*j.Width) * fitted.Value
-	shared := float64(forwardShare*n*float64(j.Weights)*fitted.Weight) + float64(values) + float64(float64(decoded)*float64(j.Fields)*fitted.Field)
+	values := n * float64(j.Fields*j.Width) * Prices.Value
+	shared := float64(forwardShare*n*float64(j.Weights)*Prices.Weight) + float64(values) + float64(float64(decoded)*float64(j.Fields)*Prices.Field)
 	cores := besideLaw.gain(m.Cores)
 	return m.slowdown() * (shared/cores/float64(workers) + float64(n*perSorted))
 }

@@ -86,13 +86,13 @@ func estimate(law coreLaw, j Job, m Machines, workers, servers int) Step {
 	law = law.atDepth(j.Depth)
 	l := LoadOf(j, workers, servers)
 	slow := m.slowdown()
-	step := Step{WorkerCPU: slow * l.Worker.At(fitted), ServerCPU: slow * l.Server.At(fitted), Relayed: j.Relayed, law: law}
+	step := Step{WorkerCPU: slow * l.Worker.At(Prices), ServerCPU: slow * l.Server.At(Prices), Relayed: j.Relayed, law: law}
 	step.DiskBytes = 2 * l.logHeld // snapshots write as much as the log
 	step.TrafficBytes = l.traffic
 	step.WorkerGain, step.ServerGain = law.gain(m.Cores), law.gain(m.serverCores())
 
-	talking := slow * Work{Call: l.Worker.Call, Byte: l.Worker.Byte}.At(fitted)
-	products := slow * Work{Weight: l.Worker.Weight}.At(fitted)
+	talking := slow * Work{Call: l.Worker.Call, Byte: l.Worker.Byte}.At(Prices)
+	products := slow * Work{Weight: l.Worker.Weight}.At(Prices)
 	step.Compute = law.compute(products, step.WorkerCPU-talking-products, m.Cores, l.lanes)
 	step.working = step.Compute + talking/step.WorkerGain
 	serving := step.ServerCPU / step.ServerGain

@@ -2,8 +2,8 @@
 
 package cost
 
-// fitted are the prices that best explain the CPU times in testdata/steps.jsonl.
-var fitted = Work{
+// Prices are the seconds of one core that best explain the CPU times in testdata/steps.jsonl.
+var Prices = Work{
 	Record:   1.57e-06,
 	Weight:   8.5e-11,
 	Value:    3.81e-09,
