@@ -51,8 +51,8 @@ type Config struct {
 	ReplaceAfter time.Duration
 	// CheckpointDir is the spec.checkpoint.dir of submitted jobs that name none.
 	CheckpointDir string
-	// LocalDir stands in for an empty CheckpointDir if a job's model is to be kept. Set it only if all nodes are on this
-	// machine. Without either, such a job is refused unless it names a place.
+	// LocalDir stands in for an empty CheckpointDir if a job's model is to be kept, or the initial job needs checkpoints.
+	// Set it only if all nodes are on this machine. Without either, such a job is refused unless it names a place.
 	LocalDir string
 	// KeepJobs is how many of each person's ended jobs keep their checkpoints in CheckpointDir. With 0, all do.
 	KeepJobs int

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -107,6 +108,9 @@ func (l *leader) submitInitial(ctx context.Context, j *job.Job) error {
 	digest := store.Put(l.keys.submitted(j.Metadata.Name), fileDigest(j))
 	if err := l.publication.Prepare(ctx, j); err != nil {
 		return err
+	}
+	if needs, _ := j.LacksCheckpointDir(); needs != "" {
+		j.Spec.Checkpoint.Dir = cmp.Or(l.checkpointDir, l.localDir)
 	}
 	a, err := l.admit(ctx, j, "")
 	if err != nil {

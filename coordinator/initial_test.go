@@ -81,6 +81,18 @@ func TestAnInitialJobContinuesFromItsOwnCheckpointsOnly(t *testing.T) {
 	}
 }
 
+// Such a job may have been written by hand, and get restore_best from the defaults.
+func TestAnInitialJobOnOneMachineHasAPlaceForItsBestModel(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *cluster) {
+		dir := t.TempDir()
+		ctl, _ := c.fresh(Config{Submit: spec(t, "first", func(j *job.Job) { j.Spec.Train.RestoreBest = true }), LocalDir: dir}, "d")
+		made := awaitInitial(t, ctl, inPhase(proto.Phase_PHASE_DONE)).GetCheckpoints()
+		if len(made) == 0 || !strings.HasPrefix(made[0].GetLocation(), dir) {
+			t.Errorf("the checkpoints are %v, want them in %s", made, dir)
+		}
+	})
+}
+
 func published(s *proto.JobStatus) bool { return s.GetPublication().GetModel() != "" }
 
 // TestAnInitialJobIsPublishedOnce: failures are told and tried again, and the next leader leaves the place alone.
