@@ -29,14 +29,9 @@ type Tracer struct {
 	every    uint64
 }
 
-// New returns a tracer of one in so many steps. It sends them by OTLP over gRPC to the collector that
+// New returns a tracer of one step in every. It sends by OTLP's protocol grpc or http/protobuf to the collector that
 // OpenTelemetry's variables in the environment name. role and node name this process.
-func New(ctx context.Context, role, node string, every uint64) (*Tracer, error) {
-	return NewOver(ctx, "grpc", role, node, every)
-}
-
-// NewOver is New for one of OTLP's protocols: grpc or http/protobuf.
-func NewOver(ctx context.Context, protocol, role, node string, every uint64) (*Tracer, error) {
+func New(ctx context.Context, protocol, role, node string, every uint64) (*Tracer, error) {
 	exporter, err := newExporter(ctx, protocol)
 	if err != nil {
 		return nil, fmt.Errorf("traces: %w", err)

@@ -80,7 +80,7 @@ func shareTheTrace(t *testing.T, protocol string) {
 	start := time.Now()
 	var all []*Tracer
 	for _, role := range []string{"worker", "ps"} {
-		tracer, err := NewOver(t.Context(), protocol, role, role+"-0", 10)
+		tracer, err := New(t.Context(), protocol, role, role+"-0", 10)
 		if err != nil {
 			t.Fatal(err)
 		}

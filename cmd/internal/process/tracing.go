@@ -32,5 +32,5 @@ func (o *Options) tracer(ctx context.Context) (*tracing.Tracer, error) {
 		every = n
 	}
 	protocol := cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"), os.Getenv("OTEL_EXPORTER_OTLP_PROTOCOL"), "grpc")
-	return tracing.NewOver(ctx, protocol, string(o.Role), o.Name, every)
+	return tracing.New(ctx, protocol, string(o.Role), o.Name, every)
 }
