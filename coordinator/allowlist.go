@@ -41,7 +41,7 @@ func (l *leader) confinementOf(who identity.Identity) *confinement {
 		}
 		return all
 	}
-	c := &confinement{AllowedLocations: AllowedLocations{own(l.allowed.Data), own(l.allowed.Checkpoints), own(l.allowed.Stores)}, usual: l.checkpointDir}
+	c := &confinement{AllowedLocations: AllowedLocations{own(l.cfg.Allowed.Data), own(l.cfg.Allowed.Checkpoints), own(l.cfg.Allowed.Stores)}, usual: l.cfg.CheckpointDir}
 	if f, err := l.follower.Following(); err == nil { // else there is none
 		c.taken = append(c.taken, f.GetModels())
 	}

@@ -61,7 +61,7 @@ func (l *leader) noteFailure(r *run, n *node, f *proto.Failure, now time.Time) {
 	if !f.GetLocal() {
 		r.failAs(n.name, f)
 	} else if !n.unfit(now) {
-		r.failures.of[n.name] = failure{f, now, r.position.digest}
+		r.failures.of[n.name] = failure{f, now, r.position.Digest}
 		l.avoid(n, f.GetMessage(), true, now)
 	}
 }
@@ -72,7 +72,7 @@ func (l *leader) judgeFailures(r *run, now time.Time) {
 	if at := r.headway(); at != r.failures.at { // reports of earlier progress may still be on their way
 		r.failures.at = at
 		r.failures.advanced = now
-		maps.DeleteFunc(all, func(_ string, f failure) bool { return now.Sub(f.since) > nodeTTL || f.digest != r.position.digest })
+		maps.DeleteFunc(all, func(_ string, f failure) bool { return now.Sub(f.since) > nodeTTL || f.digest != r.position.Digest })
 	}
 	if len(all) == 0 {
 		return
@@ -94,7 +94,7 @@ func (l *leader) judgeFailures(r *run, now time.Time) {
 		if waited < nodeTTL && (failed < r.job.Spec.Cluster.Workers || l.settling(r, now)) {
 			return
 		}
-	case 2*failed <= len(workers) || r.position.digest != "" || !r.firstInspected.IsZero() || now.Sub(r.failures.advanced) < silentInspection:
+	case 2*failed <= len(workers) || r.position.Digest != "" || !r.firstInspected.IsZero() || now.Sub(r.failures.advanced) < silentInspection:
 		return
 	}
 	r.failAs(name, last.Failure)

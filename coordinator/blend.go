@@ -38,14 +38,14 @@ func (l *leader) blended(r *run, now time.Time) *write {
 	}
 	var measured *proto.CheckpointInfo
 	if !r.job.Spec.Data.Events.Continues {
-		if measured = r.checkpointOf(r.position.lastStep); measured == nil {
+		if measured = r.checkpointOf(r.position.LastStep); measured == nil {
 			return nil
 		}
 	}
 	return r.staged(l.move(r, now, func(p *position) {
 		p.status.Recommender = r.evaluation.found.(*fittedBlend).text
-		r.enterFinalStage(p, p.lastStep, measured)
+		r.enterFinalStage(p, p.LastStep, measured)
 		stageFinalTraining.enter(p)
-		p.lastStep = r.firstStop(p)
+		p.LastStep = r.firstStop(p)
 	}))
 }

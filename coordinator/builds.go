@@ -41,7 +41,7 @@ func (l *leader) mixed(now time.Time) string {
 
 // upgrading reports whether jobs pause for Config.OneVersion. The caller holds mu.
 func (l *leader) upgrading(now time.Time) bool {
-	if !l.oneVersion {
+	if !l.cfg.OneVersion {
 		return false
 	}
 	for _, n := range l.nodes {

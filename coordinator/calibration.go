@@ -17,7 +17,7 @@ import (
 // scored once more with the calibration, and then the test split.
 
 // awaitsServed reports whether stageScoringServed is still to be done.
-func (p *position) awaitsServed() bool { return p.smoothing != nil && p.smoothing.Kept == nil }
+func (p *position) awaitsServed() bool { return p.Smoothing != nil && p.Smoothing.Kept == nil }
 
 // awaitsLevel reports whether stageFittingLevel is still to be done.
 func (r *run) awaitsLevel() bool {
@@ -39,7 +39,7 @@ func (r *run) levelSplit() string {
 
 // calibrates reports whether the validations of the stage under way fit a calibration.
 func (r *run) calibrates() bool {
-	return r.job.Spec.Calibration.Method == job.CalibrationPlatt && r.position.searchModel != modelSupernet && !r.position.inFinalStage() && r.rows(splitValid) > 0
+	return r.job.Spec.Calibration.Method == job.CalibrationPlatt && r.position.SearchModel != modelSupernet && !r.position.inFinalStage() && r.rows(splitValid) > 0
 }
 
 // fitter returns what fits a calibration to the evaluation that begins; nil: it gets none.
@@ -48,7 +48,7 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 	if !levels && (!r.calibrates() || r.position.stage() != stageValidating) {
 		return nil
 	}
-	e := calibration.Evaluation{Job: r.job, Level: levels, Smoothing: r.position.smoothing, ValidRows: int64(r.rows(splitValid)), SampledRate: r.sampledRate()}
+	e := calibration.Evaluation{Job: r.job, Level: levels, Smoothing: r.position.Smoothing, ValidRows: int64(r.rows(splitValid)), SampledRate: r.sampledRate()}
 	e.Update = cmp.Or(r.measured, r.job).Spec.From != nil
 	return e.Fit
 }
@@ -90,7 +90,7 @@ func (r *run) awaitsScore(step uint64) bool {
 		return step == r.position.status.GetSteps()
 	}
 	needsScore := r.calibrates() || r.restoresBest() && r.rows(splitValid) > 0
-	return needsScore && step == r.position.lastStep &&
+	return needsScore && step == r.position.LastStep &&
 		(r.position.stage() == stageTraining || r.position.stage() == stageValidating && r.evaluation.result() == nil)
 }
 
@@ -103,12 +103,12 @@ type encodedSpec struct {
 
 // lastSpec is trainedSpec for the last step. Every status has it, and a job with many bins takes long to encode.
 func (r *run) lastSpec() []byte {
-	step := r.position.lastStep
+	step := r.position.LastStep
 	if r.search != nil || r.position.status.GetFinalStage() != nil || r.calibrationAt(step) != nil {
 		return r.trainedSpec(step)
 	}
-	if r.encoded.job != r.job || !slices.Equal(r.encoded.marks, r.position.marks) {
-		r.encoded = encodedSpec{r.job, slices.Clone(r.position.marks), r.trainedSpec(step)}
+	if r.encoded.job != r.job || !slices.Equal(r.encoded.marks, r.position.Marks) {
+		r.encoded = encodedSpec{r.job, slices.Clone(r.position.Marks), r.trainedSpec(step)}
 	}
 	return r.encoded.json
 }
@@ -126,13 +126,13 @@ func (r *run) trainedSpec(step uint64) []byte {
 	if c := r.calibrationAt(step); c != nil {
 		trained = trained.WithCalibration(c.Of)
 	}
-	learned := slices.DeleteFunc(slices.Clone(r.position.marks), func(entry string) bool {
+	learned := slices.DeleteFunc(slices.Clone(r.position.Marks), func(entry string) bool {
 		return !strings.HasPrefix(entry, "train:") && !strings.HasPrefix(entry, "earlier:") // the others are of the final stage
 	})
-	if len(learned) > 0 && r.position.searchModel != modelSupernet {
+	if len(learned) > 0 && r.position.SearchModel != modelSupernet {
 		trained = trained.HavingLearned(learned)
 	}
-	if trained == r.job && r.position.searchModel != modelWinner {
+	if trained == r.job && r.position.SearchModel != modelWinner {
 		return nil
 	}
 	return trained.JSON()

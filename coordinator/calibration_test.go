@@ -33,7 +33,7 @@ func TestWhichValidationsMayMoveTheMeanPrediction(t *testing.T) {
 			j.Spec.Train.FinalStage = new(job.FinalStage)
 		}
 		status := &proto.JobStatus{Phase: proto.Phase_PHASE_EVALUATING, Splits: []*proto.SplitInfo{{Split: splitValid, Rows: uint64(c.records)}}}
-		r := &run{job: j, measured: j, entry: &entry{position: &position{status: status, split: splitValid}}}
+		r := &run{job: j, measured: j, entry: &entry{position: &position{status: status, Split: splitValid}}}
 
 		scores := []float32{0.05, 0.05, 0.15, 0.15}
 		var block eval.Accumulator

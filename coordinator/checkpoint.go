@@ -106,7 +106,7 @@ func (c *checkpoints) tend(ctx context.Context, now time.Time) {
 	if r.placement == nil || !r.placement.Formed || r.phase() == proto.Phase_PHASE_STARTING || !r.located() {
 		return
 	}
-	if s := r.position.stage(); (s == stageScoringFile || s == stageFittingBlend) && r.position.lastStep == r.position.start {
+	if s := r.position.stage(); (s == stageScoringFile || s == stageFittingBlend) && r.position.LastStep == r.position.Start {
 		return // nothing is trained yet
 	}
 	if a := c.attempt; a != nil {
@@ -135,17 +135,17 @@ func (c *checkpoints) soon(now time.Time, tries int) uint64 {
 		return step
 	}
 	if r.job.Async() {
-		return r.position.lastStep
+		return r.position.LastStep
 	}
 	steps := r.progress.Rate(now) / float64(r.job.BatchAt(int64(r.reached())+1)) * leadTime.Seconds()
 	ahead := uint64(math.Ceil(min(steps, 1e9))) + 4
-	return min(r.reached()+ahead<<tries, r.position.lastStep)
+	return min(r.reached()+ahead<<tries, r.position.LastStep)
 }
 
 // begin begins the checkpoint that is due.
 func (c *checkpoints) begin(now time.Time) {
 	r := c.run
-	if w := c.written; w != nil && c.pruning > 0 && r.position.lastStep <= w.step {
+	if w := c.written; w != nil && c.pruning > 0 && r.position.LastStep <= w.step {
 		return // it would be of the same step, and the pruning would take its files for leftovers
 	}
 	set := r.job.Spec.Checkpoint
@@ -160,18 +160,18 @@ func (c *checkpoints) begin(now time.Time) {
 	case c.wanted > 0 && r.reached() <= c.wanted:
 		step = c.wanted
 	case r.phase() == proto.Phase_PHASE_SEARCHING && r.search.trials != nil && (set.EverySteps > 0 || set.EveryMinutes > 0) && c.generation != r.search.trials.Generation():
-		step, c.generation = r.position.lastStep, r.search.trials.Generation()
+		step, c.generation = r.position.LastStep, r.search.trials.Generation()
 	case set.EveryMinutes > 0 && now.Sub(c.last(now)) >= time.Duration(float64(set.EveryMinutes)*float64(time.Minute)):
 		step = c.soon(now, 0)
 	case set.EverySteps > 0:
 		// Known long before it is reached. One that lies behind the next
 		// validation is ordered when the steps that lead to it are.
 		step = (r.reached()/uint64(set.EverySteps) + 1) * uint64(set.EverySteps)
-		if step > r.position.lastStep {
+		if step > r.position.LastStep {
 			return
 		}
 		if r.job.Async() {
-			step = r.position.lastStep // the next one that is a cut
+			step = r.position.LastStep // the next one that is a cut
 		}
 	default:
 		return

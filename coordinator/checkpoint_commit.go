@@ -26,7 +26,7 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 		return
 	}
 	base, chainedTo := r.job.Spec.Checkpoint.Dir, l.chainedTo()
-	amends := chainedTo != "" && r.position.origin.Amends
+	amends := chainedTo != "" && r.position.Origin.Amends
 	// Somebody may have deleted files that are used again. Those that new shards are to read may lie in
 	// a folder that only their writer sees.
 	doubted := a.reuses || r.cutting() || r.submitted.Keep
@@ -110,10 +110,10 @@ func (c *checkpoints) record(a *attempt, m *checkpoint.Manifest, now time.Time) 
 			l.note(r, p, now)
 		}
 		all := slices.DeleteFunc(p.status.Checkpoints, func(c *proto.CheckpointInfo) bool { return c.GetLocation() == info.GetLocation() })
-		p.status.Checkpoints = c.retained(append(all, info), p.pinned)
+		p.status.Checkpoints = c.retained(append(all, info), p.Pinned)
 		p.status.CheckpointError = ""
 		if len(a.waiters) > 0 && r.submitted.Expires {
-			p.kept = keptAsked
+			p.Kept = keptAsked
 		}
 	})
 	return w.and(&write{apply: func() {
@@ -159,7 +159,7 @@ func (c *checkpoints) manifest(a *attempt) (*checkpoint.Manifest, error) {
 	m := &checkpoint.Manifest{
 		Program: version.Read().Fathom, Created: time.Now().UTC(),
 		Job: r.name, Run: fmt.Sprintf("%016x", r.groupRun()), Step: a.step,
-		Spec: json.RawMessage(r.spec), SpecDigest: r.position.status.GetSpecDigest(), DataDigest: r.position.digest, TrainedSpec: r.trainedSpec(a.step),
+		Spec: json.RawMessage(r.spec), SpecDigest: r.position.status.GetSpecDigest(), DataDigest: r.position.Digest, TrainedSpec: r.trainedSpec(a.step),
 		Position: position, Epoch: at.status.GetEpoch(), Scores: r.storedScoresAt(a.step), Fields: checkpoint.FieldsOf(at.status), Schema: r.layout.checkpointSchema(),
 	}
 	m.Snapshot = r.snapshot

@@ -34,9 +34,9 @@ func (r *run) positionAt(step uint64) (*position, *searchRecord) {
 	p, record := r.position.clone(), r.record
 	s := p.status
 	s.Step = step
-	if r.phase() != proto.Phase_PHASE_SEARCHING || step != p.lastStep {
+	if r.phase() != proto.Phase_PHASE_SEARCHING || step != p.LastStep {
 		r.trainingAt(p, step)
-		if p.searchModel != modelWinner {
+		if p.SearchModel != modelWinner {
 			record = nil
 		}
 	}
@@ -45,10 +45,10 @@ func (r *run) positionAt(step uint64) (*position, *searchRecord) {
 	s.ErrorCause = ""
 	s.ErrorFile = ""
 	s.Spec, s.Tables, s.Usage, s.Resharding, s.Parts = nil, nil, nil, nil, nil // the workers tell the parts again
-	p.then, p.origin, p.generation, p.pinned, p.cpu = nil, nil, 0, nil, nil
-	p.placed = false
-	p.restarts = 0
-	p.turn = 0
+	p.Then, p.Origin, p.Generation, p.Pinned, p.CPU = nil, nil, 0, nil, nil
+	p.Placed = false
+	p.Restarts = 0
+	p.Turn = 0
 	return p, record
 }
 
@@ -59,7 +59,7 @@ func (r *run) trainingAt(p *position, step uint64) {
 	}
 	s := p.status
 	stageTraining.enter(p)
-	r.trainTo(p, uint64(r.sequence().Stop(int64(max(step-p.start, 1))-1)))
+	r.trainTo(p, uint64(r.sequence().Stop(int64(max(step-p.Start, 1))-1)))
 	if p.inFinalStage() { // all other scores are older
 		s.Scores = slices.DeleteFunc(s.Scores, (*proto.Score).GetFinal)
 		if s.FinalStage != nil {
@@ -74,8 +74,8 @@ func (r *run) trainingAt(p *position, step uint64) {
 			s.Scores = append(s.Scores, score)
 		}
 	}
-	p.factor = monitor.Judge(r.job, s.GetSplits(), p.stageScores()).Factor
-	s.LearningRateFactor, s.Stopped = p.factor, ""
+	p.Factor = monitor.Judge(r.job, s.GetSplits(), p.stageScores()).Factor
+	s.LearningRateFactor, s.Stopped = p.Factor, ""
 }
 
 func encodeWithSearch(p *position, search *searchRecord) ([]byte, error) {
@@ -160,17 +160,17 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 			j.Spec.From.NewLayers, j.Spec.From.ZeroRows = of.Spec.From.NewLayers, of.Spec.From.ZeroRows
 		}
 	}
-	if (p.searchModel == "") != (j.Spec.Search == nil) {
+	if (p.SearchModel == "") != (j.Spec.Search == nil) {
 		return nil, errors.New("the job cannot continue from this checkpoint: one of the two has spec.search, the other has not")
 	}
-	if p.searchModel == modelSupernet {
+	if p.SearchModel == modelSupernet {
 		if err := sameSupernet(m.Spec, j); err != nil {
 			return nil, err
 		}
 	}
 	// The tables are those of the stage the checkpoint is of.
 	r, err := newRun(nil, &entry{name: j.Metadata.Name, spec: j.JSON(), position: p, record: search})
-	if err != nil && p.searchModel == modelWinner {
+	if err != nil && p.SearchModel == modelWinner {
 		return nil, fmt.Errorf("the job cannot continue from this checkpoint: it is of the winner of a search with other settings; another search begins from the supernet "+
 			"that keep_supernet: true keeps, which is search.checkpoint in result.json (%w)", err)
 	}
@@ -205,10 +205,10 @@ func sameSupernet(spec []byte, j *job.Job) error {
 // positionFrom is the position of a new job that goes on from a checkpoint.
 func positionFrom(from *manifestSource, j *job.Job, now time.Time) *position {
 	p := from.position.clone()
-	p.generation, p.origin = 1, &from.origin
-	p.then = &target{Phase: p.status.GetPhase(), Split: p.split, LastStep: p.lastStep}
+	p.Generation, p.Origin = 1, &from.origin
+	p.Then = &target{Phase: p.status.GetPhase(), Split: p.Split, LastStep: p.LastStep}
 	// The workers must find the same data again; see inspected.
-	p.digest, p.split, p.enteredNano = "", "", now.UnixNano()
+	p.Digest, p.Split, p.EnteredNano = "", "", now.UnixNano()
 	s := p.status
 	s.Job, s.Phase, s.RestoredFrom = j.Metadata.Name, proto.Phase_PHASE_PENDING, from.origin.Location
 	s.Epochs, s.SpecDigest = uint64(j.Spec.Train.Epochs), j.Digest()

@@ -146,7 +146,7 @@ func (l *leader) checkpointLate(ctx context.Context, e *entry, dir string) (*pro
 		c := r.checkpoints
 		if !ordered && now.Sub(l.elected) > nodeTTL { // by then the servers have reported to a new leader
 			r.job.Spec.Checkpoint.Dir = cmp.Or(r.job.Spec.Checkpoint.Dir, dir)
-			c.setAttempt(r.position.lastStep, 0, []waiter{{answer: result}}, now)
+			c.setAttempt(r.position.LastStep, 0, []waiter{{answer: result}}, now)
 			c.late, c.attempt.reached, ordered = true, now, true
 		}
 		if a := c.attempt; ordered && a != nil && !a.committing && slices.Contains(a.writers, "") && now.Sub(a.begun) > serverPatience {

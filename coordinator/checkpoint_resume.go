@@ -27,7 +27,7 @@ const resumeTries = 6
 // resume begins to look for such a checkpoint, on the side. The caller holds mu.
 func (c *checkpoints) resume(ctx context.Context) {
 	l, r := c.leader, c.run
-	if !r.position.resumes || r.position.digest == "" || c.resuming {
+	if !r.position.Resumes || r.position.Digest == "" || c.resuming {
 		return
 	}
 	c.resuming = true
@@ -36,7 +36,7 @@ func (c *checkpoints) resume(ctx context.Context) {
 		if at.startsOver() {
 			return firstUsable(ctx, spec, at, fallbacks)
 		}
-		return newestOwn(ctx, spec, at.digest)
+		return newestOwn(ctx, spec, at.Digest)
 	}
 	l.side.Go(func() {
 		from, err := find()
@@ -84,9 +84,9 @@ func (c *checkpoints) awaitsList(err error) bool {
 func (l *leader) resumeFrom(r *run, from *manifestSource, now time.Time) *write {
 	if from == nil {
 		return l.setPosition(r.entry, now, func(p *position) {
-			p.resumes = false
+			p.Resumes = false
 			p.status.Checkpoints = nil
-			p.pinned = nil
+			p.Pinned = nil
 		})
 	}
 	w := l.setPosition(r.entry, now, func(p *position) {
@@ -125,7 +125,7 @@ func newestOwn(ctx context.Context, spec []byte, data string) (*manifestSource, 
 		if err != nil {
 			return nil, err
 		}
-		if from.best() == 0 || len(from.position.pinned) > 0 { // else it could not end with its best model
+		if from.best() == 0 || len(from.position.Pinned) > 0 { // else it could not end with its best model
 			return from, nil
 		}
 	}
@@ -194,7 +194,7 @@ func (e *entry) finalCheckpoint() string {
 			return c.GetLocation()
 		}
 	}
-	if from := e.position.origin; from != nil && !from.WarmStart && from.Hash == hash {
+	if from := e.position.Origin; from != nil && !from.WarmStart && from.Hash == hash {
 		return from.Location
 	}
 	return ""

@@ -36,7 +36,7 @@ var usual = withDefaultSizes(job.Cluster{})
 
 // awaitsSizes reports whether the job is yet to get its sizes for good.
 func (e *entry) awaitsSizes() bool {
-	return e.submitted.Open != openSizes{} && e.position.digest == "" && !e.position.placed
+	return e.submitted.Open != openSizes{} && e.position.Digest == "" && !e.position.Placed
 }
 
 // serversThere is the number of servers for a job that gives none. Fewer than the usual number mean a single replica,
@@ -50,7 +50,7 @@ func (l *leader) serversThere(now time.Time) (servers int, known bool) {
 			servers++
 		}
 	}
-	if servers == 0 || now.Sub(l.elected) <= min(serverPatience, l.replaceAfter) {
+	if servers == 0 || now.Sub(l.elected) <= min(serverPatience, l.cfg.ReplaceAfter) {
 		return usual.PS, false
 	}
 	return min(servers, usual.PS), true
@@ -106,5 +106,5 @@ func (l *leader) relayed(r *run, servers int, now time.Time) bool {
 	on := *r.job
 	on.Spec.Cluster.PS = servers
 	on.Spec.Cluster.Workers = max(on.Spec.Cluster.Workers, len(l.live(roleWorker, now)))
-	return l.relays(&on)
+	return l.cfg.Relays(&on)
 }

@@ -124,7 +124,7 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 	j = l.sized(j, asked.Open, time.Now())
 	l.mu.Unlock()
 	if asked.Publish != "" {
-		if l.storage == nil {
+		if l.cfg.Storage == nil {
 			return nil, errors.New("this coordinator cannot publish models")
 		}
 		asked.Written = follower.Written(j)
@@ -133,9 +133,9 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 			return nil, err
 		}
 	}
-	usual := l.checkpointDir
+	usual := l.cfg.CheckpointDir
 	if asked.Keep = r.GetKeep(); asked.Keep {
-		usual = cmp.Or(usual, l.localDir)
+		usual = cmp.Or(usual, l.cfg.LocalDir)
 		if j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, usual); j.Spec.Checkpoint.Dir == "" {
 			return nil, fmt.Errorf("the next job would destroy this job's model, because %w", errNoCheckpointDir)
 		}
@@ -175,7 +175,7 @@ func (a *admission) storedAs(e *entry) bool {
 // admit checks what can be known of a job before it begins. restore is the checkpoint that it goes on
 // from with the same data; empty: none.
 func (l *leader) admit(ctx context.Context, j *job.Job, restore string) (a *admission, err error) {
-	j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, l.checkpointDir)
+	j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, l.cfg.CheckpointDir)
 	a = &admission{job: j}
 	switch {
 	case restore != "":
@@ -224,7 +224,7 @@ func (l *leader) submit(a *admission, now time.Time) (*write, error) {
 	if n := len(l.entries); n > 0 {
 		e.number = l.entries[n-1].number + 1
 	}
-	e.position = &position{enteredNano: now.UnixNano(), status: &proto.JobStatus{
+	e.position = &position{EnteredNano: now.UnixNano(), status: &proto.JobStatus{
 		Job: e.name, Phase: proto.Phase_PHASE_PENDING, Epochs: uint64(j.Spec.Train.Epochs),
 		CreatedUnixNano: now.UnixNano(), SpecDigest: j.Digest()}}
 	e.snapshot = a.snapshot
@@ -235,7 +235,7 @@ func (l *leader) submit(a *admission, now time.Time) (*write, error) {
 	if a.before != nil {
 		a.before.goOn(e.position)
 	}
-	e.position.resumes = a.resumes && j.Spec.Checkpoint.Dir != ""
+	e.position.Resumes = a.resumes && j.Spec.Checkpoint.Dir != ""
 	specBytes, err := json.Marshal(specRecord{Run: e.run, Spec: a.spec, submission: a.submission})
 	if err != nil {
 		return nil, fmt.Errorf("encode spec: %w", err)
@@ -275,7 +275,7 @@ func (l *leader) removeOldest() (map[*entry]bool, []store.Op) {
 			break
 		}
 		// The last run's groups are still hosted by its record, and files are deleted by theirs.
-		if !e.ended() || e.unpublished() || l.keepJobs > 0 && e.occupies() || l.hosted() != nil && l.hosted().entry == e {
+		if !e.ended() || e.unpublished() || l.cfg.KeepJobs > 0 && e.occupies() || l.hosted() != nil && l.hosted().entry == e {
 			continue
 		}
 		removed[e] = true
@@ -371,14 +371,19 @@ func (c *controlService) Watch(r *proto.StatusRequest, stream grpc.ServerStreami
 	}
 }
 
-// Cancel ends a job; one that has ended stays as it is.
-func (c *controlService) Cancel(ctx context.Context, r *proto.CancelRequest) (*proto.JobStatus, error) {
-	l, err := c.service.leading(ctx)
+// change has the leader decide and store what a request asks for.
+func (s *Service) change(ctx context.Context, decide func(*leader, time.Time) (*write, error)) (*leader, error) {
+	l, err := s.leading(ctx)
 	if err != nil {
 		return nil, err
 	}
+	return l, s.failure(ctx, l.commit(ctx, func(now time.Time) (*write, error) { return decide(l, now) }))
+}
+
+// Cancel ends a job; one that has ended stays as it is.
+func (c *controlService) Cancel(ctx context.Context, r *proto.CancelRequest) (*proto.JobStatus, error) {
 	var e *entry
-	err = l.commit(ctx, func(now time.Time) (*write, error) {
+	l, err := c.service.change(ctx, func(l *leader, now time.Time) (_ *write, err error) {
 		if e, err = l.get(ctx, r.GetJob()); err != nil {
 			return nil, err
 		}
@@ -388,7 +393,7 @@ func (c *controlService) Cancel(ctx context.Context, r *proto.CancelRequest) (*p
 		return l.cancel(e, now, callerOf(ctx).Name), nil
 	})
 	if err != nil {
-		return nil, c.service.failure(ctx, err)
+		return nil, err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -19,9 +19,9 @@ func (c *controlService) Groups(ctx context.Context, r *proto.StatusRequest) (re
 		if hosted == nil || hosted.entry != e || e.placement == nil {
 			return status.Errorf(codes.FailedPrecondition, "the servers do not hold job %s any more, or not yet", e.name)
 		}
-		reply = &proto.GroupsReply{Job: e.groupJob(), Run: e.groupRun(), Generation: e.position.generation, Shards: l.routesOf(hosted, time.Now()), Replicas: l.replicaStatuses(hosted)}
+		reply = &proto.GroupsReply{Job: e.groupJob(), Run: e.groupRun(), Generation: e.position.Generation, Shards: l.routesOf(hosted, time.Now()), Replicas: l.replicaStatuses(hosted)}
 		if hosted.phase() == proto.Phase_PHASE_DONE {
-			reply.FinalVersion = e.position.lastStep
+			reply.FinalVersion = e.position.LastStep
 		}
 		return nil
 	})
@@ -45,13 +45,9 @@ func (l *leader) replicaStatuses(r *run) (all []*proto.ReplicaStatus) {
 
 // Drain makes a parameter server one that is to hold no replicas, or undoes it.
 func (c *controlService) Drain(ctx context.Context, r *proto.DrainRequest) (*proto.NodeStatus, error) {
-	l, err := c.service.leading(ctx)
+	l, err := c.service.change(ctx, func(l *leader, now time.Time) (*write, error) { return l.drain(r.GetNode(), !r.GetUndo(), now) })
 	if err != nil {
 		return nil, err
-	}
-	err = l.commit(ctx, func(now time.Time) (*write, error) { return l.drain(r.GetNode(), !r.GetUndo(), now) })
-	if err != nil {
-		return nil, c.service.failure(ctx, err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -53,7 +53,7 @@ func (l *leader) decide(now time.Time) *write {
 		if w := l.reshard(r, now); w != nil {
 			return w
 		}
-		if r.step() < r.position.lastStep {
+		if r.step() < r.position.LastStep {
 			return nil
 		}
 		return l.next(r, now, nil)
@@ -74,7 +74,7 @@ func (l *leader) decide(now time.Time) *write {
 // next leaves a training or evaluation that is complete. score is what the
 // evaluation found, nil after training.
 func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
-	more := r.position.lastStep < r.position.status.GetSteps()
+	more := r.position.LastStep < r.position.status.GetSteps()
 	keep := func(p *position) {
 		if score != nil {
 			p.status.Scores = append(p.status.Scores, score)
@@ -82,8 +82,8 @@ func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
 	}
 	switch r.position.stage() {
 	case stageScoringServed:
-		smoothing := r.position.smoothing.After(*r.evaluation.result())
-		return l.move(r, now, func(p *position) { p.smoothing = smoothing }, r.goOn)
+		smoothing := r.position.Smoothing.After(*r.evaluation.result())
+		return l.move(r, now, func(p *position) { p.Smoothing = smoothing }, r.goOn)
 	case stageScoringFile:
 		return l.move(r, now, keep, r.train)
 	case stageTraining:
@@ -110,13 +110,13 @@ func (l *leader) validated(r *run, now time.Time, score *proto.Score, more bool)
 	score.Best = verdict.Best == score
 	pins := score.Best && r.restoresBest()
 	if pins {
-		if _, ok := r.checkpoints.at(r.position.lastStep); !ok {
+		if _, ok := r.checkpoints.at(r.position.LastStep); !ok {
 			return nil // the shards stand still until it is there
 		}
 	}
 	keep := func(p *position) {
 		p.status.Scores = append(p.status.Scores, score)
-		p.factor, p.status.Stopped = verdict.Factor, verdict.Stop
+		p.Factor, p.status.Stopped = verdict.Factor, verdict.Stop
 		if pins {
 			p.pin(score.GetVersion())
 		}
@@ -131,7 +131,7 @@ func (l *leader) validated(r *run, now time.Time, score *proto.Score, more bool)
 // records, tests it, and begins the final stage or ends the job. It is called again after each of these evaluations.
 // A supernet is surveyed instead.
 func (l *leader) close(r *run, now time.Time, score *proto.Score, keep func(p *position)) *write {
-	if r.position.searchModel == modelSupernet {
+	if r.position.SearchModel == modelSupernet {
 		return r.search.survey(now, keep)
 	}
 	current := r.position.stage()
@@ -141,7 +141,7 @@ func (l *leader) close(r *run, now time.Time, score *proto.Score, keep func(p *p
 	if leavesLoop && !score.GetBest() {
 		best = r.best()
 	}
-	step := r.position.lastStep
+	step := r.position.LastStep
 	if best != nil {
 		step = best.GetStep()
 	}
@@ -172,14 +172,14 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 	}
 	location := ""
 	if r.isItsOrigin() {
-		location = r.position.origin.Location
+		location = r.position.Origin.Location
 	} else if r.job.Spec.Checkpoint.AtEnd || len(r.job.FinalSplits()) > 0 || r.position.inFinalStage() { // it leads to the measured model
-		info, ok := r.checkpoints.at(r.position.lastStep)
+		info, ok := r.checkpoints.at(r.position.LastStep)
 		if location = info.GetLocation(); !ok {
 			return nil
 		}
 	} else if r.submitted.Keep {
-		if _, ok := r.checkpoints.at(r.position.lastStep); !ok {
+		if _, ok := r.checkpoints.at(r.position.LastStep); !ok {
 			return nil
 		}
 	}
@@ -201,14 +201,14 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 
 // isItsOrigin reports whether the shards hold the very model of a checkpoint that they were formed from.
 func (r *run) isItsOrigin() bool {
-	from := r.position.origin
-	return from != nil && !from.WarmStart && from.Step == r.position.lastStep
+	from := r.position.Origin
+	return from != nil && !from.WarmStart && from.Step == r.position.LastStep
 }
 
 // restoresBest reports whether the job goes back to its best validation. In a job
 // with a search the model that is trained last does.
 func (r *run) restoresBest() bool {
-	return r.job.Spec.Train.RestoreBest && (r.job.Spec.Search == nil || r.position.searchModel == modelWinner)
+	return r.job.Spec.Train.RestoreBest && (r.job.Spec.Search == nil || r.position.SearchModel == modelWinner)
 }
 
 // best is the checkpoint of the best validation, which is pinned; nil: there is
@@ -217,13 +217,13 @@ func (r *run) best() *proto.CheckpointInfo {
 	if !r.restoresBest() {
 		return nil
 	}
-	return r.pinned(func(step uint64) bool { return step >= r.position.start })
+	return r.pinned(func(step uint64) bool { return step >= r.position.Start })
 }
 
 // pinned is the pinned checkpoint of a step that belongs; nil: there is none.
 func (r *run) pinned(belongs func(step uint64) bool) *proto.CheckpointInfo {
 	for _, c := range r.position.status.GetCheckpoints() {
-		if slices.Contains(r.position.pinned, c.GetStep()) && belongs(c.GetStep()) {
+		if slices.Contains(r.position.Pinned, c.GetStep()) && belongs(c.GetStep()) {
 			return c
 		}
 	}
@@ -232,7 +232,7 @@ func (r *run) pinned(belongs func(step uint64) bool) *proto.CheckpointInfo {
 
 // pin keeps the checkpoint of a step, in the place of that of the same stage.
 func (p *position) pin(step uint64) {
-	p.pinned = append(slices.DeleteFunc(slices.Clone(p.pinned), func(s uint64) bool { return s >= p.start }), step)
+	p.Pinned = append(slices.DeleteFunc(slices.Clone(p.Pinned), func(s uint64) bool { return s >= p.Start }), step)
 }
 
 // goOn begins what follows a step: in the order of time the next part is scored, then trained
@@ -243,7 +243,7 @@ func (r *run) goOn(p *position) {
 		return
 	}
 	if p.awaitsServed() {
-		r.locate(p, p.lastStep+1)
+		r.locate(p, p.LastStep+1)
 		stageScoringServed.enter(p)
 		return
 	}
@@ -251,21 +251,21 @@ func (r *run) goOn(p *position) {
 		r.train(p)
 		return
 	}
-	r.locate(p, p.lastStep+1)
+	r.locate(p, p.LastStep+1)
 	stageScoringFile.enter(p)
 }
 
 // train begins the steps up to the next validation.
 func (r *run) train(p *position) {
 	stageTraining.enter(p)
-	r.trainTo(p, uint64(r.sequence().Stop(int64(p.lastStep-p.start))))
-	p.status.LearningRateFactor = p.factor
+	r.trainTo(p, uint64(r.sequence().Stop(int64(p.LastStep-p.Start))))
+	p.status.LearningRateFactor = p.Factor
 }
 
 // trainTo makes a step of the stage the last one that is ordered.
 func (r *run) trainTo(p *position, step uint64) {
-	p.lastStep = p.start + step
-	r.locate(p, p.lastStep)
+	p.LastStep = p.Start + step
+	r.locate(p, p.LastStep)
 }
 
 // locate notes the epoch, and in the order of time the part, that a step belongs to.
@@ -273,7 +273,7 @@ func (r *run) locate(p *position, step uint64) {
 	if p.inFinalStage() {
 		return
 	}
-	epoch, part := r.sequence().Place(int64(step - p.start))
+	epoch, part := r.sequence().Place(int64(step - p.Start))
 	p.status.Epoch = uint64(epoch)
 	if r.job.Spec.Data.InTime() {
 		p.status.Part = uint32(part)
@@ -304,6 +304,6 @@ func (l *leader) end(r *run, now time.Time, phase proto.Phase, changes ...func(p
 		if len(p.status.GetTables()) == 0 {
 			p.status.Tables = r.sumTables(r.newest(l.nodes))
 		}
-		p.status.Phase, p.split, p.status.EndedUnixNano = phase, "", now.UnixNano()
+		p.status.Phase, p.Split, p.status.EndedUnixNano = phase, "", now.UnixNano()
 	})...)
 }

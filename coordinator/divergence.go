@@ -29,7 +29,7 @@ func hashAt(g *proto.GroupReport, version uint64) string {
 // wrong rows may have reached the model. When none is in the majority, nobody
 // knows which one is right.
 func (r *run) compareHashes(s *shardPlacement, version uint64, nodes map[string]*node, now time.Time) {
-	if r.job.Async() && version < r.position.lastStep {
+	if r.job.Async() && version < r.position.LastStep {
 		return // in the middle, lanes behind the version are applied here and not yet there
 	}
 	byHash := map[string][]member{}
@@ -43,7 +43,7 @@ func (r *run) compareHashes(s *shardPlacement, version uint64, nodes map[string]
 		case g == nil || g.GetError() != "" || r.shards[s.ID].diverged[m.id()]:
 		case hashAt(g, version) != "":
 			byHash[hashAt(g, version)] = append(byHash[hashAt(g, version)], m)
-		case m.votes() && nodes[m.Node].alive(now) && (g.GetVersion() < version || version < r.position.lastStep):
+		case m.votes() && nodes[m.Node].alive(now) && (g.GetVersion() < version || version < r.position.LastStep):
 			pending++ // it will be at this version, or all will meet again at a later one
 		}
 	}

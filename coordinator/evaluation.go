@@ -95,7 +95,7 @@ const scoresMemory = 16 << 20
 // newCollector returns one of n collectors that share scoresMemory. The garbage collector closes the file of an evaluation
 // that is given up.
 func (r *run) newCollector(n int) *eval.Collector {
-	return &eval.Collector{Memory: scoresMemory / n, Create: func() (eval.Scratch, error) { return newfile.Scratch() },
+	return &eval.Collector{Memory: scoresMemory / n, Create: func() (eval.Scratch, error) { return newfile.Scratch("") },
 		Warn: func(err error) {
 			r.log.Warn("scores are kept in memory, which may run out, because their temporary file cannot be written; point TMPDIR to a disk with room", "error", err)
 		}}
@@ -118,7 +118,7 @@ func (l *leader) evaluationOf(b *proto.EvaluationBlock) *evaluation {
 	if r == nil || r.evaluation == nil || b.GetJob() != r.id() || b.GetRun() != r.groupRun() {
 		return nil
 	}
-	if e := r.evaluation; b.GetVersion() == r.position.lastStep && b.GetSplit() == e.split && b.GetRound() == e.round {
+	if e := r.evaluation; b.GetVersion() == r.position.LastStep && b.GetSplit() == e.split && b.GetRound() == e.round {
 		return e
 	}
 	return nil
@@ -178,7 +178,7 @@ func (l *leader) evaluated(r *run, now time.Time) *write {
 	}
 	if result.Invalid > 0 {
 		r.fail(false, "%d of %d scores of split %s at step %d are not numbers: the training diverged",
-			result.Invalid, result.Samples, r.position.split, r.position.lastStep)
+			result.Invalid, result.Samples, r.position.Split, r.position.LastStep)
 		return nil
 	}
 	return l.next(r, now, r.score())
@@ -203,10 +203,10 @@ func (r *run) score() *proto.Score {
 		return nil
 	}
 	s := scoreOf(result, r.evaluation.split != splitTrain)
-	s.Epoch, s.Split, s.Version = r.evaluation.epoch, r.evaluation.split, r.position.lastStep
+	s.Epoch, s.Split, s.Version = r.evaluation.epoch, r.evaluation.split, r.position.LastStep
 	s.Calibration = r.evaluation.found.(*splitScores).calibration
 	s.Calibrated = r.position.stage() == stageRevalidating
-	s.LearningRateFactor, s.Stage = r.position.factor, r.position.searchModel
+	s.LearningRateFactor, s.Stage = r.position.Factor, r.position.SearchModel
 	s.Final = r.position.inFinalStage()
 	s.Sampled = r.evaluation.sample != nil
 	if s.Split == splitTrain {

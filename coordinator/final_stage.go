@@ -36,12 +36,12 @@ func (r *run) hasFinalStage() bool {
 // finalJob returns the job by which the stage trains, given that of the measured model.
 func (p *position) finalJob(measured *job.Job) *job.Job {
 	records, positives := p.finalRecords(measured)
-	return measured.InFinalStage(p.start, records, positives)
+	return measured.InFinalStage(p.Start, records, positives)
 }
 
 // firstStop is the step up to which the final stage of a position trains at first.
 func (r *run) firstStop(p *position) uint64 {
-	return p.start + uint64(p.sequence(p.finalJob(r.job)).Stop(0))
+	return p.Start + uint64(p.sequence(p.finalJob(r.job)).Stop(0))
 }
 
 // checkpointOf returns a checkpoint of the model that training has ended with, or nil while that is being written.
@@ -61,12 +61,12 @@ func (r *run) enterFinalStage(p *position, step uint64, measured *proto.Checkpoi
 	if measured != nil {
 		p.pin(step)
 	}
-	p.start, p.factor = step, 1
+	p.Start, p.Factor = step, 1
 	stage := p.finalJob(r.job)
 	if r.job.Spec.Data.Events != nil && stage.Spec.Train.FinalStage != nil { // its optimizers stay as they are
-		p.factor = stage.Spec.Train.FinalStage.RateFactor
+		p.Factor = stage.Spec.Train.FinalStage.RateFactor
 	}
-	s.FinalStage.Epochs, s.Epoch, s.LearningRateFactor = uint64(stage.Spec.Train.Epochs), max(1, s.GetEpoch()), p.factor
+	s.FinalStage.Epochs, s.Epoch, s.LearningRateFactor = uint64(stage.Spec.Train.Epochs), max(1, s.GetEpoch()), p.Factor
 	s.Step, s.FirstStep, s.Steps = step, step, step+uint64(p.sequence(stage).Steps())
 }
 
@@ -87,7 +87,7 @@ func (l *leader) beginFinalStage(r *run, now time.Time, step uint64, keep func(p
 // nextInFinalStage is next for the three stages that make up the final one.
 func (l *leader) nextInFinalStage(r *run, now time.Time, score *proto.Score, keep func(p *position)) *write {
 	switch current := r.position.stage(); {
-	case r.position.lastStep < r.position.status.GetSteps():
+	case r.position.LastStep < r.position.status.GetSteps():
 		return l.move(r, now, r.train)
 	case current == stageFittingLevel:
 		// The last checkpoint waits until the level is stored, so the job returns to a training that has no steps left.

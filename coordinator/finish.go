@@ -35,7 +35,7 @@ func (r *run) final(nodes map[string]*node, now time.Time) (groups []*proto.Grou
 			g := r.reportOf(&s, m, nodes)
 			switch {
 			case g != nil && g.GetError() != "":
-			case g != nil && g.GetVersion() == r.position.lastStep && len(g.GetHash()) == hashBytes:
+			case g != nil && g.GetVersion() == r.position.LastStep && len(g.GetHash()) == hashBytes:
 				at = cmp.Or(at, g)
 			case n.alive(now):
 				lagging = true

@@ -48,7 +48,7 @@ func (c *controlService) askFollower(ctx context.Context, ask func(*leader) (*pr
 	if errors.Is(err, follower.ErrNoFollower) && refusal != nil {
 		return nil, status.Errorf(codes.NotFound, "the cluster follows no files: %v", refusal)
 	}
-	if told != nil && refusal != nil && c.service.follows != nil && told.Trouble == "" {
+	if told != nil && refusal != nil && c.service.cfg.Follow != nil && told.Trouble == "" {
 		told.Trouble = "the coordinator's job file is not applied: " + refusal.Error()
 	}
 	return told, c.service.failure(ctx, err)

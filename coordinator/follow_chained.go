@@ -18,8 +18,8 @@ const chainedRowsDefault = 50_000
 
 // chainedTo is the location of the checkpoint that the hosted groups rely on; "": there is none.
 func (l *leader) chainedTo() string {
-	if r := l.run; r != nil && r.position.origin != nil && r.position.origin.Chained {
-		return r.position.origin.Location
+	if r := l.run; r != nil && r.position.Origin != nil && r.position.Origin.Chained {
+		return r.position.Origin.Location
 	}
 	return ""
 }
@@ -50,7 +50,7 @@ func addBases(ctx context.Context, m *checkpoint.Manifest, a *attempt, location 
 
 // stayPut puts the replicas of a chained job or a final stage on the servers that held those before, where these can take them.
 func (l *leader) stayPut(r *run, placed [][]string, takers []string) [][]string {
-	from := r.position.origin
+	from := r.position.Origin
 	takesOver := from != nil && (from.Chained || from.WarmStart && r.position.inFinalStage())
 	if r.before == nil || !takesOver || len(r.before.Shards) != len(placed) {
 		return placed

@@ -20,13 +20,13 @@ type host struct{ l *leader }
 // load sets up continuous training for a new leader.
 func (h host) load(ctx context.Context, s *Service) (err error) {
 	l, term := h.l, uint64(h.l.rights.Term())
-	l.dispatcher = remote.Dispatcher{Runners: h.runners, Ordered: l.poke, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
-	if s.storage != nil {
-		s.storage.SetDispatcher(&l.dispatcher)
+	l.dispatcher = remote.Dispatcher{Runners: h.runners, Ordered: l.poke, Log: l.log, Rows: s.cfg.ChainedRows, Term: term, Elected: l.elected}
+	if s.cfg.Storage != nil {
+		s.cfg.Storage.SetDispatcher(&l.dispatcher)
 	}
-	l.publication = follower.Publication{Cluster: h, Storage: s.storage, Log: l.log, Job: s.publishedJob, Written: s.written, Models: s.models, Term: term}
-	l.follower, err = follower.Load(ctx, follower.Config{Cluster: h, Storage: s.storage, Dispatcher: &l.dispatcher, Log: l.log,
-		Prefix: l.keys.cluster, Identity: l.identity, ChainedRows: s.chainedRows, AwaitsFile: s.follows != nil}, s.store)
+	l.publication = follower.Publication{Cluster: h, Storage: s.cfg.Storage, Log: l.log, Job: s.publishedJob, Written: s.written, Models: s.cfg.Publish, Term: term}
+	l.follower, err = follower.Load(ctx, follower.Config{Cluster: h, Storage: s.cfg.Storage, Dispatcher: &l.dispatcher, Log: l.log,
+		Prefix: l.keys.cluster, Identity: l.identity, ChainedRows: s.cfg.ChainedRows, AwaitsFile: s.cfg.Follow != nil}, s.store)
 	return err
 }
 
@@ -107,8 +107,8 @@ func (e *entry) exported() *follower.Job {
 		return nil
 	}
 	j := &follower.Job{JobStatus: e.position.status, Number: e.number, Checkpoint: e.finalCheckpoint(), Runs: e.runs}
-	if !e.position.resumes {
-		j.Data = e.position.digest
+	if !e.position.Resumes {
+		j.Data = e.position.Digest
 	}
 	return j
 }

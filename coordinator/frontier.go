@@ -46,7 +46,7 @@ func (l *leader) searched(r *run, location, hash string) func(*position) {
 }
 
 // released reports whether a job has left the servers to others. Its search reads only its checkpoint.
-func (e *entry) released() bool { return e.position.searches != "" && !e.ended() }
+func (e *entry) released() bool { return e.position.Searches != "" && !e.ended() }
 
 // release is the write by which a job that waits for its search lets the next one begin, or nil. changes are those of its end.
 func (l *leader) release(r *run, now time.Time, location string, changes []func(*position)) *write {
@@ -58,7 +58,7 @@ func (l *leader) release(r *run, now time.Time, location string, changes []func(
 	if next == nil {
 		return nil
 	}
-	w := l.move(r, now, append(changes, func(p *position) { p.searches = location })...)
+	w := l.move(r, now, append(changes, func(p *position) { p.Searches = location })...)
 	return w.and(&write{apply: r.checkpoints.refuseRequests}).and(next)
 }
 
@@ -88,7 +88,7 @@ func (l *leader) tendFrontier(ctx context.Context) {
 			continue
 		}
 		if r := l.load(e); r != nil {
-			l.frontier = &frontierSearch{run: r, location: e.position.searches, hash: e.position.status.GetModelHash()}
+			l.frontier = &frontierSearch{run: r, location: e.position.Searches, hash: e.position.status.GetModelHash()}
 		}
 	}
 	switch s := l.frontier; {

@@ -58,8 +58,8 @@ func (p *position) withMissingBefore(fields []*proto.FieldStatus) []*proto.Field
 	for _, f := range p.status.GetFields() { // of an earlier stage, which may have had another origin
 		missing[f.GetName()] = f.GetMissingBefore()
 	}
-	if p.origin != nil {
-		for _, name := range p.origin.Missing {
+	if p.Origin != nil {
+		for _, name := range p.Origin.Missing {
 			missing[name] = true
 		}
 	}
@@ -87,11 +87,11 @@ type target struct {
 
 // groupRun is the run number of the present generation.
 func (e *entry) groupRun() uint64 {
-	if e.position.generation == 0 {
+	if e.position.Generation == 0 {
 		return e.run
 	}
 	// Different for all generations of all runs, but for chance.
-	return random.Mix(e.run + e.position.generation*0x9e3779b97f4a7c15)
+	return random.Mix(e.run + e.position.Generation*0x9e3779b97f4a7c15)
 }
 
 // groupJob names the job in orders to servers and their reports.
@@ -112,7 +112,7 @@ func (e *entry) groupJob() string {
 //	info, ok := r.checkpoints.at(best.GetVersion()) // see checkpoint.go
 //	l.reform(r, now, originOf(info), stageTesting.at(info.GetStep()))
 func (l *leader) reform(r *run, now time.Time, from *origin, then target, changes ...func(p *position)) *write {
-	if was := r.position.origin; from != nil && was != nil && (was.Chained || was.Amends) {
+	if was := r.position.Origin; from != nil && was != nil && (was.Chained || was.Amends) {
 		from.Amends = true
 		from.Chained = from.WarmStart // the final stage
 	}
@@ -120,14 +120,14 @@ func (l *leader) reform(r *run, now time.Time, from *origin, then target, change
 		if p.stage() != stagePending { // else a change has put it back into the queue
 			stageStarting.enter(p)
 		}
-		p.lastStep = then.LastStep
-		p.origin, p.then = from, &then
+		p.LastStep = then.LastStep
+		p.Origin, p.Then = from, &then
 	})...)
 	install := w.apply
 	w.apply = func() {
 		r.before = r.entry.placement
 		install()
-		l.log.Info("the tables are rebuilt", "job", r.name, "generation", r.position.generation, "from", from)
+		l.log.Info("the tables are rebuilt", "job", r.name, "generation", r.position.Generation, "from", from)
 	}
 	return w
 }
@@ -151,15 +151,15 @@ func (r *run) lostMember(nodes map[string]*node) string {
 // and begins again with others.
 func (l *leader) formAnew(r *run, now time.Time, node string) *write {
 	return l.disband(r, now).and(&write{apply: func() {
-		l.log.Warn("a replica was lost before its group was formed: all groups start again", "job", r.name, "node", node, "generation", r.position.generation)
+		l.log.Warn("a replica was lost before its group was formed: all groups start again", "job", r.name, "node", node, "generation", r.position.Generation)
 	}})
 }
 
 // disband gives up a job's groups, so that those of the next generation are formed.
 func (l *leader) disband(r *run, now time.Time, changes ...func(p *position)) *write {
 	w := l.move(r, now, append(changes, func(p *position) {
-		p.generation++
-		p.placed = true
+		p.Generation++
+		p.Placed = true
 	})...)
 	w.ops = append(w.ops, store.Delete(l.keys.placement(r.number)))
 	install := w.apply
@@ -183,20 +183,20 @@ func (r *run) forgetShards() {
 
 // begin leaves STARTING: for what the job was formed for, or the first step.
 func (r *run) begin(p *position) {
-	if p.then == nil {
-		p.factor = 1
+	if p.Then == nil {
+		p.Factor = 1
 		if r.job.Spec.Search != nil {
-			p.searchModel, p.status.Stage = modelSupernet, modelSupernet
+			p.SearchModel, p.status.Stage = modelSupernet, modelSupernet
 			p.status.Epochs = uint64(r.job.Spec.Train.Epochs)
 		}
 		r.goOn(p)
 		return
 	}
-	p.status.Phase, p.split, p.lastStep = p.then.Phase, p.then.Split, p.then.LastStep
+	p.status.Phase, p.Split, p.LastStep = p.Then.Phase, p.Then.Split, p.Then.LastStep
 	if !p.inFinalStage() {
 		p.status.Epochs = uint64(r.job.Spec.Train.Epochs) // of the stage
 	}
-	p.then = nil
+	p.Then = nil
 	if s := p.status.GetResharding(); s.GetState() == proto.Resharding_STATE_FORMING {
 		s.State = proto.Resharding_STATE_DONE
 	}
@@ -205,7 +205,7 @@ func (r *run) begin(p *position) {
 // checkOrigin compares groups that were formed from a checkpoint with it; it
 // notes a fault when they hold something else.
 func (r *run) checkOrigin(nodes map[string]*node) (ok bool) {
-	from := r.position.origin
+	from := r.position.Origin
 	if from == nil {
 		return true
 	}

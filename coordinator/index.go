@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"time"
 
@@ -62,7 +63,7 @@ const resultsMemory = 16 << 20
 func (l *leader) newRound(state []byte, pieces [][]byte) *firstpass.Round {
 	round := firstpass.NewRound(state, pieces)
 	round.Results.Memory = resultsMemory
-	round.Results.Create = newfile.Scratch
+	round.Results.Create = func() (*os.File, error) { return newfile.Scratch("") }
 	round.Results.Warn = func(err error) {
 		l.log.Warn("the results of the first pass are kept in memory, which may run out, because their temporary file cannot be written; point TMPDIR to a disk with room", "error", err)
 	}
@@ -183,11 +184,11 @@ func (l *leader) joinPass(join *proto.IndexMessage) (*run, *firstPass, string) {
 		all.byShape, all.shapes = map[string]*firstPass{}, map[string]string{}
 	}
 	// A worker with other files may have made an index that is not the job's. Whoever comes later need not have those.
-	if pass := all.byShape[join.GetShape()]; pass == nil || pass.index != nil && r.position.digest != "" {
+	if pass := all.byShape[join.GetShape()]; pass == nil || pass.index != nil && r.position.Digest != "" {
 		all.byShape[join.GetShape()] = &firstPass{round: firstpass.NewRound(nil, nil), moved: make(chan struct{})}
 	}
 	all.shapes[join.GetNode()] = join.GetShape()
-	return r, all.byShape[join.GetShape()], r.position.digest
+	return r, all.byShape[join.GetShape()], r.position.Digest
 }
 
 // nextIndexStep returns what a worker is to do next, or the index, or neither.

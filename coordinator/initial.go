@@ -37,7 +37,7 @@ func (l *leader) insist(ctx context.Context, failure string, try func() error) {
 	told := ""
 	for {
 		err := try()
-		if ctx.Err() != nil || isStoreError(err) {
+		if ctx.Err() != nil || errors.As(err, new(*storeError)) {
 			return
 		}
 		if err != nil && !bucket.Passing(err, false) {
@@ -64,9 +64,9 @@ func (l *leader) insist(ctx context.Context, failure string, try func() error) {
 // followInitial follows the job file that the coordinator was started with.
 func (s *Service) followInitial(ctx context.Context, l *leader) {
 	l.insist(ctx, "what the coordinator was started with is not followed", func() error {
-		tried, err := l.follower.ApplyFile(ctx, s.store, s.follows)
+		tried, err := l.follower.ApplyFile(ctx, s.store, s.cfg.Follow)
 		if tried {
-			s.identity.Acted(proto.Followers_Follow_FullMethodName, "", "", "what the coordinator was started with", err)
+			s.cfg.Identity.Acted(proto.Followers_Follow_FullMethodName, "", "", "what the coordinator was started with", err)
 		}
 		return err
 	})
@@ -76,7 +76,7 @@ func (s *Service) followInitial(ctx context.Context, l *leader) {
 // that has ended is not run again, unless an outage has ended it.
 func (s *Service) submitInitial(ctx context.Context, l *leader) {
 	l.insist(ctx, "the job the coordinator was started with is not submitted", func() error {
-		j, err := job.FromJSON(s.initial)
+		j, err := job.FromJSON(s.cfg.Submit)
 		if err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func (s *Service) submitInitial(ctx context.Context, l *leader) {
 			return nil
 		}
 		err = l.submitInitial(ctx, j)
-		s.identity.Acted(proto.Control_Submit_FullMethodName, j.Metadata.Name, "", "the job the coordinator was started with", err)
+		s.cfg.Identity.Acted(proto.Control_Submit_FullMethodName, j.Metadata.Name, "", "the job the coordinator was started with", err)
 		return err
 	})
 }
@@ -110,14 +110,14 @@ func (l *leader) submitInitial(ctx context.Context, j *job.Job) error {
 		return err
 	}
 	if needs, _ := j.LacksCheckpointDir(); needs != "" {
-		j.Spec.Checkpoint.Dir = cmp.Or(l.checkpointDir, l.localDir)
+		j.Spec.Checkpoint.Dir = cmp.Or(l.cfg.CheckpointDir, l.cfg.LocalDir)
 	}
 	a, err := l.admit(ctx, j, "")
 	if err != nil {
 		return err
 	}
 	a.resumes = true
-	a.Keep = l.checkpointDir != ""
+	a.Keep = l.cfg.CheckpointDir != ""
 	return l.commit(ctx, func(now time.Time) (*write, error) {
 		if e := l.find(j.Metadata.Name); e != nil && e != l.unfinished {
 			return nil, nil // somebody has submitted it meanwhile

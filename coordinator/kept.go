@@ -45,7 +45,7 @@ func (e *entry) sources() []string {
 		return nil
 	}
 	all := []string{e.submitted.Source, e.position.status.GetRestoredFrom()}
-	if from := e.position.origin; from != nil && from.WarmStart && !e.position.inFinalStage() { // 0.6 has stored no Source
+	if from := e.position.Origin; from != nil && from.WarmStart && !e.position.inFinalStage() { // 0.6 has stored no Source
 		all = append(all, from.Location)
 	}
 	return all
@@ -53,8 +53,8 @@ func (e *entry) sources() []string {
 
 // ownRuns are the folders into which a job has written checkpoints.
 func (e *entry) ownRuns() (all []string) {
-	for generation := range e.position.generation + 1 {
-		all = append(all, (&entry{name: e.name, run: e.run, position: &position{generation: generation}}).groupJob())
+	for generation := range e.position.Generation + 1 {
+		all = append(all, (&entry{name: e.name, run: e.run, position: &position{Generation: generation}}).groupJob())
 	}
 	return all
 }
@@ -71,15 +71,15 @@ func (l *leader) tendKept(ctx context.Context, now time.Time) {
 		if l.tidying || !e.occupies() {
 			continue
 		}
-		newer, most := jobs, l.keepJobs
+		newer, most := jobs, l.cfg.KeepJobs
 		if e.submitted.Trial {
 			newer, most = trials, trialsKept
 		}
 		newer[e.submitted.Owner]++
 		kept := keptModel
-		if l.keepJobs > 0 && newer[e.submitted.Owner] > most {
+		if l.cfg.KeepJobs > 0 && newer[e.submitted.Owner] > most {
 			kept = keptNothing
-		} else if e.position.kept != "" || e.phase() != proto.Phase_PHASE_DONE {
+		} else if e.position.Kept != "" || e.phase() != proto.Phase_PHASE_DONE {
 			continue
 		}
 		if now.Before(e.tidyAt) {
@@ -121,12 +121,12 @@ func (l *leader) keepOnly(ctx context.Context, e *entry, kept string) error {
 			return nil, nil
 		}
 		return l.setPosition(e, now, func(p *position) {
-			p.kept = kept
+			p.Kept = kept
 			p.status.Checkpoints = left
 			if kept == keptNothing && e.submitted.Trial {
 				p.status.CheckpointError = "its checkpoints were deleted, because it is an old trial of a tuning"
 			} else if kept == keptNothing {
-				p.status.CheckpointError = fmt.Sprintf("its checkpoints were deleted unless they are pinned, because the coordinator keeps those of a person's last %d jobs (--keep-jobs)", l.keepJobs)
+				p.status.CheckpointError = fmt.Sprintf("its checkpoints were deleted unless they are pinned, because the coordinator keeps those of a person's last %d jobs (--keep-jobs)", l.cfg.KeepJobs)
 			}
 		}), nil
 	})
@@ -144,7 +144,7 @@ func (l *leader) spare(e *entry, j *job.Job, kept string) (left []*proto.Checkpo
 			spare = append(spare, j.EventsFolder())
 		}
 		for _, other := range l.entries {
-			if other != e && (other.name == e.name || other.position.status.GetRestoredFrom() != "") && other.position.kept != keptNothing {
+			if other != e && (other.name == e.name || other.position.status.GetRestoredFrom() != "") && other.position.Kept != keptNothing {
 				shared := other.runs()
 				spare = slices.DeleteFunc(spare, func(folder string) bool { return slices.Contains(shared, folder) })
 			}

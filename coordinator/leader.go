@@ -17,7 +17,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/remote"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/proto/job"
 )
 
 const (
@@ -47,27 +46,14 @@ type leader struct {
 	metrics *metrics
 	elected time.Time
 	zones   *atomic.Pointer[map[string]string] // see Service.SetZones
-	// replaceAfter is how long a server may be gone before others take over its
-	// replicas.
-	replaceAfter  time.Duration
-	oneVersion    bool             // see Config
-	checkpointDir string           // likewise
-	localDir      string           // likewise
-	initial       []byte           // Config.Submit
-	allowed       AllowedLocations // likewise
-	keepJobs      int              // likewise
-	// relays is Config.Relays.
-	relays func(*job.Job) bool
+	cfg     Config
 	// outage is the wait for storage outside of a job.
 	outage outage
 	// unfinished is the job that the coordinator was started with, if an outage had ended it before this leader began.
 	unfinished *entry
-	// metricsAddress is that of this process.
-	metricsAddress string
-	storage        follower.Storage // Config.Storage, which may be nil
-	wake           chan struct{}    // capacity 1: something was reported
-	done           chan struct{}    // closed when the leadership ended
-	failed         chan error       // capacity 1: a write failed
+	wake       chan struct{} // capacity 1: something was reported
+	done       chan struct{} // closed when the leadership ended
+	failed     chan error    // capacity 1: a write failed
 
 	// These have locks of their own.
 	follower    *follower.Manager
@@ -114,21 +100,13 @@ type write struct {
 // newLeader reads the stored state.
 func newLeader(ctx context.Context, s *Service, rights store.Leadership) (*leader, error) {
 	l := &leader{
-		keys: s.keys, rights: rights, self: s.self, log: s.log, metrics: s.metrics, elected: time.Now(), zones: &s.zones,
+		keys: s.keys, cfg: s.cfg, rights: rights, self: s.self, log: s.log, metrics: s.metrics, elected: time.Now(), zones: &s.zones,
 		wake: make(chan struct{}, 1), done: make(chan struct{}), failed: make(chan error, 1), moved: make(chan struct{}),
-		nodes: make(map[string]*node), revision: uint64(rights.Term()) << revisionBits,
+		nodes: make(map[string]*node), draining: make(map[string]bool), revision: uint64(rights.Term()) << revisionBits,
 	}
 	if err := l.identify(ctx, s.store); err != nil {
 		return nil, err
 	}
-	l.relays = s.relays
-	l.replaceAfter, l.oneVersion, l.metricsAddress, l.draining = s.replaceAfter, s.oneVersion, s.metricsAddress, make(map[string]bool)
-	l.storage = s.storage
-	l.checkpointDir = s.checkpointDir
-	l.localDir = s.localDir
-	l.initial = s.initial
-	l.allowed = s.allowed
-	l.keepJobs = s.keepJobs
 	drained, err := s.store.Range(ctx, l.keys.drained(""))
 	if err != nil {
 		return nil, fmt.Errorf("load drained servers: %w", err)
@@ -179,7 +157,7 @@ func (l *leader) lead(ctx context.Context) error {
 		cancel()
 		l.side.Wait()
 	}()
-	if l.storage != nil {
+	if l.cfg.Storage != nil {
 		l.side.Go(func() { l.follower.Run(ctx) })
 	}
 	if l.publication.Models != "" {
@@ -285,11 +263,6 @@ func (e *storeError) Error() string        { return "write job state: " + e.err.
 func (e *storeError) Unwrap() error        { return e.err }
 func (e *storeError) Is(target error) bool { return target == follower.ErrDeposed }
 
-func isStoreError(err error) bool {
-	var s *storeError
-	return errors.As(err, &s)
-}
-
 // poke makes the leader look at its state now.
 func (l *leader) poke() { parallel.Wake(l.wake) }
 
@@ -350,12 +323,12 @@ func (l *leader) setPosition(e *entry, now time.Time, change func(p *position)) 
 	}
 	change(p)
 	before, after := e.phase(), p.status.GetPhase()
-	moved := before != after || e.position.split != p.split || e.position.status.GetEpoch() != p.status.GetEpoch()
+	moved := before != after || e.position.Split != p.Split || e.position.status.GetEpoch() != p.status.GetEpoch()
 	if moved {
 		if before == proto.Phase_PHASE_TRAINING && !p.startsOver() {
-			p.status.TrainSeconds += seconds(now.Sub(time.Unix(0, p.enteredNano)))
+			p.status.TrainSeconds += seconds(now.Sub(time.Unix(0, p.EnteredNano)))
 		}
-		p.enteredNano = now.UnixNano()
+		p.EnteredNano = now.UnixNano()
 	}
 	ops, stored, err := l.positionOps(e, p)
 	if err != nil {
@@ -373,8 +346,8 @@ func (l *leader) setPosition(e *entry, now time.Time, change func(p *position)) 
 		l.moved = make(chan struct{})
 		l.metrics.phaseChanges.WithLabelValues(phaseName(after)).Inc()
 		attrs := []any{"job", e.name, "phase", phaseName(after), "epoch", p.status.GetEpoch()}
-		if p.split != "" {
-			attrs = append(attrs, "split", p.split)
+		if p.Split != "" {
+			attrs = append(attrs, "split", p.Split)
 		}
 		if p.status.GetError() != "" {
 			attrs = append(attrs, "error", p.status.GetError())

@@ -72,10 +72,10 @@ func (l *leader) noteMajorityLoss(r *run, now time.Time) {
 		r.loss = majorityLoss{}
 		return
 	case r.loss.since.IsZero():
-		r.loss = majorityLoss{since: now, patience: max(l.replaceAfter, r.position.unsavedWork(now))}
+		r.loss = majorityLoss{since: now, patience: max(l.cfg.ReplaceAfter, r.position.unsavedWork(now))}
 	}
 	if !mayReturn {
-		r.loss.patience = min(serverPatience, l.replaceAfter)
+		r.loss.patience = min(serverPatience, l.cfg.ReplaceAfter)
 	}
 }
 
@@ -83,7 +83,7 @@ func (l *leader) noteMajorityLoss(r *run, now time.Time) {
 func (p *position) unsavedWork(now time.Time) time.Duration {
 	trained := time.Duration(p.status.GetTrainSeconds() * float64(time.Second))
 	if p.status.GetPhase() == proto.Phase_PHASE_TRAINING {
-		trained += now.Sub(time.Unix(0, p.enteredNano))
+		trained += now.Sub(time.Unix(0, p.EnteredNano))
 	}
 	if all := p.status.GetCheckpoints(); len(all) > 0 {
 		return min(trained, now.Sub(time.Unix(0, all[len(all)-1].GetCreatedUnixNano())))
@@ -136,12 +136,12 @@ func (l *leader) startOver(r *run, now time.Time) *write {
 func (e *entry) beginning() (*position, error) {
 	was := e.position.clone()
 	s := was.status
-	p := &position{digest: was.digest, readBy: was.readBy, marks: was.marks, smoothing: was.smoothing, pinned: was.pinned, kept: was.kept, turn: was.turn, cpu: was.cpu,
-		generation: was.generation + 1, restarts: was.restarts + 1, placed: true, resumes: true}
+	p := &position{Digest: was.Digest, ReadBy: was.ReadBy, Marks: was.Marks, Smoothing: was.Smoothing, Pinned: was.Pinned, Kept: was.Kept, Turn: was.Turn, CPU: was.CPU,
+		Generation: was.Generation + 1, Restarts: was.Restarts + 1, Placed: true, Resumes: true}
 	p.status = &proto.JobStatus{Job: s.Job, Phase: proto.Phase_PHASE_PENDING, SpecDigest: s.SpecDigest, CreatedUnixNano: s.CreatedUnixNano, StartedUnixNano: s.StartedUnixNano,
 		Splits: s.Splits, Parts: s.Parts, Fields: s.Fields, TeacherAuc: s.TeacherAuc, Notices: s.Notices, Inherited: s.Inherited,
 		Checkpoints: s.Checkpoints, RestoredFrom: s.RestoredFrom, Resharding: s.Resharding, Usage: s.Usage}
-	if from := was.origin; from != nil && from.WarmStart && !was.inFinalStage() {
+	if from := was.Origin; from != nil && from.WarmStart && !was.inFinalStage() {
 		p.inherit(from)
 	}
 	first, err := newRun(nil, &entry{name: e.name, spec: e.spec, position: p})
@@ -149,14 +149,14 @@ func (e *entry) beginning() (*position, error) {
 		return nil, err
 	}
 	p.status.Epochs = uint64(first.job.Spec.Train.Epochs)
-	if p.digest != "" {
-		p.status.Steps = p.start + uint64(first.sequence().Steps())
+	if p.Digest != "" {
+		p.status.Steps = p.Start + uint64(first.sequence().Steps())
 	}
 	return p, nil
 }
 
 // startsOver reports whether a job that resumes has given up its groups. Otherwise it is new to this cluster.
-func (p *position) startsOver() bool { return p.resumes && p.placed }
+func (p *position) startsOver() bool { return p.Resumes && p.Placed }
 
 // fallbacks returns the checkpoints that a job can start over from, the newest first. The last may be the one that it was restored from.
 func (e *entry) fallbacks() (locations []string) {
@@ -204,17 +204,17 @@ func (s *manifestSource) adopt(ctx context.Context, at *position) error {
 	}
 	p := s.position
 	p.status.Checkpoints = nil
-	p.pinned = nil
+	p.Pinned = nil
 	for _, c := range at.status.GetCheckpoints() {
 		p.status.Checkpoints = append(p.status.Checkpoints, c)
-		if slices.Contains(at.pinned, c.GetStep()) {
-			p.pinned = append(p.pinned, c.GetStep())
+		if slices.Contains(at.Pinned, c.GetStep()) {
+			p.Pinned = append(p.Pinned, c.GetStep())
 		}
 		if c.GetLocation() == s.origin.Location {
 			break
 		}
 	}
-	if s.best() != 0 && !slices.ContainsFunc(p.pinned, func(step uint64) bool { return step >= p.start }) {
+	if s.best() != 0 && !slices.ContainsFunc(p.Pinned, func(step uint64) bool { return step >= p.Start }) {
 		return errors.New("the checkpoint of the best validation before it is gone")
 	}
 	s.origin.DataDigest = ""
@@ -225,14 +225,14 @@ func (s *manifestSource) adopt(ctx context.Context, at *position) error {
 func (p *position) startOverFrom(from *manifestSource, now time.Time) {
 	was := *p
 	*p = *positionFrom(from, from.job, now)
-	p.generation = was.generation
-	p.restarts = was.restarts
-	p.placed = true
-	p.kept = was.kept
-	p.turn = was.turn
-	p.cpu = was.cpu
+	p.Generation = was.Generation
+	p.Restarts = was.Restarts
+	p.Placed = true
+	p.Kept = was.Kept
+	p.Turn = was.Turn
+	p.CPU = was.CPU
 	if from.origin.DataDigest == "" { // the job's own, whose data need not be read again
-		p.digest = was.digest
+		p.Digest = was.Digest
 		p.status.Parts = was.status.GetParts()
 	}
 	s, kept := p.status, was.status
@@ -248,6 +248,6 @@ func (p *position) startOverFrom(from *manifestSource, now time.Time) {
 
 // lacksItsBeginning reports whether a job that starts over began with a model that its position no longer names.
 func (r *run) lacksItsBeginning() bool {
-	warmStart := r.job.Spec.From != nil && r.position.origin == nil
+	warmStart := r.job.Spec.From != nil && r.position.Origin == nil
 	return warmStart || r.position.status.GetRestoredFrom() != ""
 }

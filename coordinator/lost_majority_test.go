@@ -75,7 +75,7 @@ func TestHalfOfTheVotersAreNoMajority(t *testing.T) {
 		{4, 0, 2, serverPatience},
 		{5, 1, 1, 0},
 	} {
-		l := &leader{nodes: map[string]*node{}, replaceAfter: time.Minute}
+		l := &leader{nodes: map[string]*node{}, cfg: Config{ReplaceAfter: time.Minute}}
 		var s shardPlacement
 		for i := range c.voters {
 			m := member{Node: fmt.Sprint("ps-", i)}

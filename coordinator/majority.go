@@ -14,14 +14,14 @@ const serverPatience = 15 * time.Second
 
 // makesDo reports whether a job may begin without the servers that are missing.
 func (l *leader) makesDo(now time.Time) bool {
-	patience := min(serverPatience, l.replaceAfter)
+	patience := min(serverPatience, l.cfg.ReplaceAfter)
 	for _, n := range l.nodes {
 		if n.role == rolePS && !n.alive(now) && now.Sub(n.heard) < patience {
 			return false
 		}
 	}
 	if l.follower.Name() == "" {
-		patience = l.replaceAfter // the machines of a new cluster come one by one
+		patience = l.cfg.ReplaceAfter // the machines of a new cluster come one by one
 	}
 	return now.Sub(l.elected) > patience
 }
@@ -65,7 +65,7 @@ func (l *leader) goneMember(r *run, now time.Time) string {
 	chosen := l.choose(takers, r.job.Spec.Cluster.Replicas, now)
 	patience := nodeTTL
 	if len(chosen) < r.job.Spec.Cluster.Replicas {
-		patience = min(serverPatience, l.replaceAfter)
+		patience = min(serverPatience, l.cfg.ReplaceAfter)
 	}
 	for i, s := range r.placement.Shards {
 		for _, m := range s.Members {

@@ -40,13 +40,13 @@ func (l *leader) leavers(now time.Time) (names []string) {
 }
 
 func (l *leader) ready(r *run, n *node) bool {
-	return r.position.digest != "" && n.worker(r.id()).GetData().GetDigest() == r.position.digest
+	return r.position.Digest != "" && n.worker(r.id()).GetData().GetDigest() == r.position.Digest
 }
 
 // settling reports whether a new leader still waits for the workers of a phase
 // that began under the one before.
 func (l *leader) settling(r *run, now time.Time) bool {
-	return now.Sub(l.elected) < settleTime && r.position.enteredNano < l.elected.UnixNano()
+	return now.Sub(l.elected) < settleTime && r.position.EnteredNano < l.elected.UnixNano()
 }
 
 // shareOut gives lanes or blocks to the workers there are.
@@ -149,7 +149,7 @@ func (l *leader) lastEnded() *proto.EndedJob {
 }
 
 func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto.WorkerOrder {
-	w := &proto.WorkerOrder{Job: r.id(), Run: r.groupRun(), Spec: r.stageSpec, DataDigest: r.position.digest, Task: proto.Task_TASK_INSPECT, Files: r.submitted.Files}
+	w := &proto.WorkerOrder{Job: r.id(), Run: r.groupRun(), Spec: r.stageSpec, DataDigest: r.position.Digest, Task: proto.Task_TASK_INSPECT, Files: r.submitted.Files}
 	w.Fence = r.submitted.Allowlist
 	if !l.ready(r, n) {
 		w.TakeSnapshot = r.awaitsSnapshot()
@@ -159,7 +159,7 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 	switch r.phase() {
 	case proto.Phase_PHASE_TRAINING:
 		w.Task, w.Epoch, w.LastStep = proto.Task_TASK_TRAIN, r.position.status.GetEpoch(), r.orderedStep()
-		w.LearningRateFactor, w.Relayed, w.Opening = r.position.factor, r.placement.Relayed, r.opening(l.nodes)
+		w.LearningRateFactor, w.Relayed, w.Opening = r.position.Factor, r.placement.Relayed, r.opening(l.nodes)
 		if r.position.inFinalStage() {
 			w.Split = job.SplitNewest
 		}
@@ -168,7 +168,7 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 		}
 	case proto.Phase_PHASE_EVALUATING:
 		w.Task, w.Epoch = proto.Task_TASK_EVALUATE, r.position.status.GetEpoch()
-		w.Split, w.Round, w.Version = r.evaluation.split, r.evaluation.round, r.position.lastStep
+		w.Split, w.Round, w.Version = r.evaluation.split, r.evaluation.round, r.position.LastStep
 		if s := r.position.stage(); s == stageRevalidating || s == stageTesting { // the job of the final stage has its calibration
 			w.Calibration = r.calibrationAt(w.Version)
 		} else {
@@ -184,7 +184,7 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 		if e == nil {
 			return w
 		}
-		w.Task, w.Epoch, w.Split, w.Version = proto.Task_TASK_SCORE, e.epoch, e.split, r.position.lastStep
+		w.Task, w.Epoch, w.Split, w.Version = proto.Task_TASK_SCORE, e.epoch, e.split, r.position.LastStep
 		w.Round = e.round
 		switch found := e.found.(type) {
 		case *rowCounts:
@@ -194,12 +194,12 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 		}
 		w.Blocks = e.blocksOf(n.name)
 	default:
-		if then := r.position.then; r.position.inFinalStage() && then != nil && then.Phase == proto.Phase_PHASE_TRAINING {
+		if then := r.position.Then; r.position.inFinalStage() && then != nil && then.Phase == proto.Phase_PHASE_TRAINING {
 			w.Split = job.SplitNewest // the worker reads these records ahead
 		}
 		return w
 	}
-	w.Start = r.position.start
+	w.Start = r.position.Start
 	w.MapVersion, w.Routes = r.placement.MapVersion, routes
 	return w
 }
@@ -246,7 +246,7 @@ func (l *leader) groupOrders(n *node, leaders []string) []*proto.GroupOrder {
 		}
 		order := &proto.GroupOrder{
 			Job: r.groupJob(), Shard: uint32(s.ID), KeyLo: s.Lo, KeyHi: s.Hi, Members: r.members(s, l.nodes),
-			Bootstrap: !r.placement.Formed && !r.ended(), Schema: r.schema(s.ID), NotifyVersion: r.position.lastStep,
+			Bootstrap: !r.placement.Formed && !r.ended(), Schema: r.schema(s.ID), NotifyVersion: r.position.LastStep,
 			Replica: own.Replica, Leader: leaders[i], Checkpoint: r.checkpoints.orderOf(i, n.name), Recomputes: r.recomputes(), Fence: r.submitted.Allowlist,
 		}
 		if r.shards[s.ID].diverged[own.id()] {

@@ -17,7 +17,7 @@ func (e *entry) unpublished() bool {
 // tendPublications begins to publish such jobs, one at a time for each store. The caller holds mu.
 func (l *leader) tendPublications(ctx context.Context) {
 	for _, e := range l.entries {
-		if !e.unpublished() || e.publication != nil || e.phase() == proto.Phase_PHASE_PENDING || e.aside != nil || l.storage == nil {
+		if !e.unpublished() || e.publication != nil || e.phase() == proto.Phase_PHASE_PENDING || e.aside != nil || l.cfg.Storage == nil {
 			continue
 		}
 		if slices.ContainsFunc(l.entries, func(o *entry) bool {
@@ -25,7 +25,7 @@ func (l *leader) tendPublications(ctx context.Context) {
 		}) {
 			continue
 		}
-		p := &follower.Publication{Cluster: host{l}, Storage: l.storage, Log: l.log, Term: uint64(l.rights.Term()),
+		p := &follower.Publication{Cluster: host{l}, Storage: l.cfg.Storage, Log: l.log, Term: uint64(l.rights.Term()),
 			Job: e.name, Number: e.number, Models: e.submitted.Publish, Written: e.submitted.Written}
 		e.publication = p
 		l.side.Go(func() {

@@ -100,7 +100,7 @@ func (l *leader) queue(now time.Time) (waiting []*entry) {
 	lastTurn := map[string]uint64{}
 	for _, e := range l.entries {
 		if !e.submitted.Follows {
-			lastTurn[e.submitted.Owner] = max(lastTurn[e.submitted.Owner], e.position.turn)
+			lastTurn[e.submitted.Owner] = max(lastTurn[e.submitted.Owner], e.position.Turn)
 		}
 	}
 	rounds := map[string]int{}
@@ -139,7 +139,7 @@ func (l *leader) startNext(now time.Time) *write {
 		w := l.setPosition(e, now, func(p *position) {
 			stageStarting.enter(p)
 			for _, other := range l.entries {
-				p.turn = max(p.turn, other.position.turn+1)
+				p.Turn = max(p.Turn, other.position.Turn+1)
 			}
 			p.status.StartedUnixNano = cmp.Or(p.status.StartedUnixNano, now.UnixNano())
 		})
@@ -220,7 +220,7 @@ func (l *leader) yield(r *run, now time.Time) *write {
 	if from == nil || r.checkpoints.busy() || l.upgrading(now) {
 		return nil
 	}
-	then := stageTraining.at(r.position.lastStep)
+	then := stageTraining.at(r.position.LastStep)
 	return l.requeue(r, l.reform(r, now, originOf(from), then, stagePending.enter), now)
 }
 
@@ -240,7 +240,7 @@ func (l *leader) pendingDetail(e *entry, now time.Time) string {
 		return l.lacksServers(e, now)
 	case e.starved > 0:
 		return "has let other jobs pass because its storage was away, and " + detail
-	case e.position.placed:
+	case e.position.Placed:
 		return fmt.Sprintf("was interrupted at step %d, and %s", e.position.status.GetStep(), detail)
 	case !e.submitted.Follows || r.submitted.Follows:
 		return detail
@@ -291,10 +291,10 @@ func (l *leader) warnings(e *entry, j *job.Job, now time.Time) (all []string) {
 // checkOnlyCopy refuses a job that would take the servers from the job that the coordinator was started with, if they have or
 // will have the only copy of that model. No other job needs this: submit and restore give theirs a checkpoint.
 func (l *leader) checkOnlyCopy(name string) error {
-	if l.initial == nil {
+	if l.cfg.Submit == nil {
 		return nil
 	}
-	j, err := job.FromJSON(l.initial)
+	j, err := job.FromJSON(l.cfg.Submit)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (l *leader) reasons(r *run, told string, now time.Time) string {
 		if w.GetWaiting() != "" && w.GetWaiting() != avoided {
 			all = append(all, n.name+": "+w.GetWaiting())
 		}
-		if has := w.GetData().GetDigest(); has != "" && r.position.digest != "" && has != r.position.digest {
+		if has := w.GetData().GetDigest(); has != "" && r.position.Digest != "" && has != r.position.Digest {
 			all = append(all, n.name+": its data differ from those that the job began with")
 		}
 		for _, g := range n.report.GetGroups() {

@@ -86,75 +86,55 @@ type submission struct {
 type position struct {
 	// status is the job's status as of the last phase change, without the spec.
 	status *proto.JobStatus
-	// split tells apart the stages of the phase EVALUATING, and is also set while surveying and searching. See stage.stored.
-	split string
-	// lastStep is the global step of the next validation, or of the end of the
+	// Split tells apart the stages of the phase EVALUATING, and is also set while surveying and searching. See stage.stored.
+	Split string `json:"split,omitempty"`
+	// LastStep is the global step of the next validation, or of the end of the
 	// epoch: the target of TRAINING, the version of EVALUATING. 0 before the
 	// first epoch.
-	lastStep uint64
-	// factor scales the learning rates of the steps up to lastStep.
-	factor float32
-	// digest of the data all workers agreed on; empty until they have.
-	digest string
-	// readBy is the build of a worker that has found that digest. Releases up to 0.8 have not noted it.
-	readBy string
-	// searchModel is the model that a job with a search is at: modelSupernet or modelWinner. It is stored as "stage".
-	searchModel string
-	// start is the version that the training under way has begun with: that of a warm start, a winner or the final stage.
-	start uint64
-	// enteredNano is when the phase began.
-	enteredNano int64
-	// generation of the groups, origin the checkpoint it was formed from (nil:
-	// none), then what comes once it is formed (nil: the first step).
-	generation uint64
-	origin     *origin
-	then       *target
-	// pinned are the steps of checkpoints that are kept whatever their age.
-	pinned []uint64
-	// marks are checksums of the records of the final stage: see job.Data.Learned.
-	marks []string
-	// smoothing is nil unless the job smooths its level: see package calibration.
-	smoothing *calibration.Smoothing
-	// resumes: the job has yet to look for a checkpoint of its own; see checkpoint_resume.go.
-	resumes bool
-	// placed says that an earlier generation has had groups, to which the model of the job before has given way.
-	placed bool
-	// restarts counts how often the job has started over: see lost_majority.go.
-	restarts uint64
-	// turn grows with every start of a job, which need not be in the order of their numbers.
-	turn uint64
-	// kept says which of its checkpoints are still there: see kept.go.
-	kept string
-	// searches is the checkpoint of a job that has left the servers to others, and has only its budget's search to do.
-	searches string
-	// cpu is what each process had used when the usage in status was noted.
-	cpu map[string]float64
+	LastStep uint64 `json:"last_step"`
+	// Factor scales the learning rates of the steps up to LastStep.
+	Factor float32 `json:"learning_rate_factor"`
+	// Digest of the data all workers agreed on; empty until they have.
+	Digest string `json:"data_digest,omitempty"`
+	// ReadBy is the build of a worker that has found that digest. Releases up to 0.8 have not noted it.
+	ReadBy string `json:"read_by,omitempty"`
+	// EnteredNano is when the phase began.
+	EnteredNano int64 `json:"entered_unix_nano"`
+	// SearchModel is the model that a job with a search is at: modelSupernet or modelWinner.
+	SearchModel string `json:"stage,omitempty"`
+	// Start is the version that the training under way has begun with: that of a warm start, a winner or the final stage.
+	Start uint64 `json:"start,omitempty"`
+	// Generation of the groups, Origin the checkpoint it was formed from (nil:
+	// none), Then what comes once it is formed (nil: the first step).
+	Generation uint64  `json:"generation,omitempty"`
+	Origin     *origin `json:"origin,omitempty"`
+	Then       *target `json:"then,omitempty"`
+	// Pinned are the steps of checkpoints that are kept whatever their age.
+	Pinned []uint64 `json:"pinned,omitempty"`
+	// Marks are checksums of the records of the final stage: see job.Data.Learned.
+	Marks []string `json:"marks,omitempty"`
+	// Smoothing is nil unless the job smooths its level: see package calibration.
+	Smoothing *calibration.Smoothing `json:"smoothing,omitempty"`
+	// Resumes: the job has yet to look for a checkpoint of its own; see checkpoint_resume.go.
+	Resumes bool `json:"resumes,omitempty"`
+	// Placed says that an earlier generation has had groups, to which the model of the job before has given way.
+	Placed bool `json:"placed,omitempty"`
+	// Restarts counts how often the job has started over: see lost_majority.go.
+	Restarts uint64 `json:"restarts,omitempty"`
+	// Turn grows with every start of a job, which need not be in the order of their numbers.
+	Turn uint64 `json:"turn,omitempty"`
+	// Kept says which of its checkpoints are still there: see kept.go.
+	Kept string `json:"kept,omitempty"`
+	// Searches is the checkpoint of a job that has left the servers to others, and has only its budget's search to do.
+	Searches string `json:"searches,omitempty"`
+	// CPU is what each process had used when the usage in status was noted.
+	CPU map[string]float64 `json:"cpu_seconds,omitempty"`
 }
 
+// positionRecord is a position as it is stored.
 type positionRecord struct {
-	Status      json.RawMessage        `json:"status"` // protojson
-	Split       string                 `json:"split,omitempty"`
-	LastStep    uint64                 `json:"last_step"`
-	Factor      float32                `json:"learning_rate_factor"`
-	Digest      string                 `json:"data_digest,omitempty"`
-	ReadBy      string                 `json:"read_by,omitempty"`
-	EnteredNano int64                  `json:"entered_unix_nano"`
-	Stage       string                 `json:"stage,omitempty"`
-	Start       uint64                 `json:"start,omitempty"`
-	Generation  uint64                 `json:"generation,omitempty"`
-	Origin      *origin                `json:"origin,omitempty"`
-	Then        *target                `json:"then,omitempty"`
-	Pinned      []uint64               `json:"pinned,omitempty"`
-	Marks       []string               `json:"marks,omitempty"`
-	Smoothing   *calibration.Smoothing `json:"smoothing,omitempty"`
-	Resumes     bool                   `json:"resumes,omitempty"`
-	Placed      bool                   `json:"placed,omitempty"`
-	Restarts    uint64                 `json:"restarts,omitempty"`
-	Turn        uint64                 `json:"turn,omitempty"`
-	Kept        string                 `json:"kept,omitempty"`
-	Searches    string                 `json:"searches,omitempty"`
-
-	CPU map[string]float64 `json:"cpu_seconds,omitempty"`
+	Status json.RawMessage `json:"status"` // protojson
+	position
 }
 
 // jobPlacement says which servers hold a job's shards. It is the job's record "place".
@@ -241,7 +221,7 @@ type entry struct {
 // id names this run of the job towards servers and workers: a name may be used
 // again, and must not meet the logs of the run before. It changes when the job starts over, because a worker
 // that has been in the final stage must open its data anew.
-func (e *entry) id() string { return fmt.Sprintf("%s-%016x", e.name, e.run+e.position.restarts) }
+func (e *entry) id() string { return fmt.Sprintf("%s-%016x", e.name, e.run+e.position.Restarts) }
 
 func (e *entry) phase() proto.Phase { return e.position.status.GetPhase() }
 func (e *entry) ended() bool        { return control.Ended(e.phase()) }
@@ -268,7 +248,7 @@ func (p *position) clone() *position {
 func (p *position) stageScores() []*proto.Score {
 	var scores []*proto.Score
 	for _, s := range p.status.GetScores() {
-		if s.GetStage() == p.searchModel {
+		if s.GetStage() == p.SearchModel {
 			scores = append(scores, s)
 		}
 	}
@@ -293,9 +273,7 @@ func (p *position) record() (positionRecord, error) {
 	if err != nil {
 		return positionRecord{}, fmt.Errorf("encode job status: %w", err)
 	}
-	return positionRecord{Status: status, Split: p.split, LastStep: p.lastStep, Factor: p.factor,
-		Digest: p.digest, ReadBy: p.readBy, EnteredNano: p.enteredNano, Stage: p.searchModel, Start: p.start,
-		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Smoothing: p.smoothing, Resumes: p.resumes, Placed: p.placed, Restarts: p.restarts, Turn: p.turn, Kept: p.kept, Searches: p.searches, CPU: p.cpu}, nil
+	return positionRecord{status, *p}, nil
 }
 
 func decodePosition(b []byte) (*position, error) {
@@ -303,13 +281,12 @@ func decodePosition(b []byte) (*position, error) {
 	if err := json.Unmarshal(b, &r); err != nil {
 		return nil, err
 	}
-	status := new(proto.JobStatus)
-	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(r.Status, status); err != nil {
+	p := &r.position
+	p.status = new(proto.JobStatus)
+	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(r.Status, p.status); err != nil {
 		return nil, err
 	}
-	p := &position{status: status, split: r.Split, lastStep: r.LastStep, factor: r.Factor, digest: r.Digest, readBy: r.ReadBy, enteredNano: r.EnteredNano, searchModel: r.Stage, start: r.Start,
-		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, smoothing: r.Smoothing, resumes: r.Resumes, placed: r.Placed, restarts: r.Restarts, turn: r.Turn, kept: r.Kept, searches: r.Searches, cpu: r.CPU}
-	if p.stage() == stageUnknown || status.GetJob() == "" {
+	if p.stage() == stageUnknown || p.status.GetJob() == "" {
 		return nil, errors.New("its job or phase is missing or unknown")
 	}
 	return p, nil

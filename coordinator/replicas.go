@@ -204,11 +204,11 @@ func (l *leader) placementNodes(r *run, now time.Time) []placement.Node {
 		alive := n.alive(now)
 		drains := l.draining[n.name] || n.tooSmall && n.unfit(now)
 		nodes[n.name] = placement.Node{Name: n.name, Pool: n.report.GetPool(), Domain: l.domainOf(n), Usable: alive && !drains && !n.unfit(now),
-			Full: n.full(largest), Draining: alive && drains, Gone: !alive && n.dead && now.Sub(n.deadSince) > l.replaceAfter}
+			Full: n.full(largest), Draining: alive && drains, Gone: !alive && n.dead && now.Sub(n.deadSince) > l.cfg.ReplaceAfter}
 	}
 	for _, s := range r.placement.Shards {
 		for _, m := range s.Members {
-			if _, known := nodes[m.Node]; !known && now.Sub(l.elected) > l.replaceAfter {
+			if _, known := nodes[m.Node]; !known && now.Sub(l.elected) > l.cfg.ReplaceAfter {
 				nodes[m.Node] = placement.Node{Name: m.Node, Pool: m.Pool, Gone: true}
 			}
 		}
@@ -231,7 +231,7 @@ func (l *leader) placementShards(r *run, p *jobPlacement, now time.Time) []place
 				continue
 			}
 			g := r.reportOf(s, m, l.nodes)
-			givenUp := (g.GetError() != "" || g.GetLeaderless()) && l.nodes[m.Node].brokenFor(now) > l.replaceAfter
+			givenUp := (g.GetError() != "" || g.GetLeaderless()) && l.nodes[m.Node].brokenFor(now) > l.cfg.ReplaceAfter
 			shards[i].Replicas = append(shards[i].Replicas, placement.Replica{Node: m.Node, Learner: m.Role == learning,
 				Lost: g.GetLost() || givenUp || r.shards[s.ID].diverged[m.id()]})
 		}

@@ -62,16 +62,16 @@ func (r *run) cutStep(tries int) (step uint64, ok bool) {
 	if r.starving { // no worker could take the shards any further
 		ahead = 0
 	}
-	step = min(at+ahead, r.position.lastStep-1)
-	return step, step >= at && step > r.position.start
+	step = min(at+ahead, r.position.LastStep-1)
+	return step, step >= at && step > r.position.Start
 }
 
 // orderedStep is the step up to which the workers are to train now.
 func (r *run) orderedStep() uint64 {
 	if a := r.checkpoints.attempt; a != nil && r.cutting() {
-		return min(a.step, r.position.lastStep)
+		return min(a.step, r.position.LastStep)
 	}
-	return r.position.lastStep
+	return r.position.LastStep
 }
 
 // cut is a checkpoint from which the phase can go on in other groups; nil: there is none yet.
@@ -79,9 +79,9 @@ func (r *run) cut() *proto.CheckpointInfo {
 	p := r.position
 	for _, c := range slices.Backward(p.status.GetCheckpoints()) {
 		step := c.GetStep()
-		if r.reshard.floor != nil && step >= *r.reshard.floor && step > p.start && step < p.lastStep &&
+		if r.reshard.floor != nil && step >= *r.reshard.floor && step > p.Start && step < p.LastStep &&
 			strings.Contains(c.GetLocation(), checkpoint.Name(r.groupJob(), step)) &&
-			p.start+uint64(r.sequence().Stop(int64(step-p.start))) == p.lastStep { // no validation lies between
+			p.Start+uint64(r.sequence().Stop(int64(step-p.Start))) == p.LastStep { // no validation lies between
 			return c
 		}
 	}
@@ -91,8 +91,8 @@ func (r *run) cut() *proto.CheckpointInfo {
 // outdated names the checkpoints that were kept before and are not any more, if the job's earlier shards have written
 // them. Pruning looks only at those of the present generation.
 func (r *run) outdated(before []*proto.CheckpointInfo) (names []string) {
-	for generation := range r.position.generation {
-		earlier := entry{name: r.name, run: r.entry.run, position: &position{generation: generation}}
+	for generation := range r.position.Generation {
+		earlier := entry{name: r.name, run: r.entry.run, position: &position{Generation: generation}}
 		for _, c := range before {
 			name := checkpoint.Name(earlier.groupJob(), c.GetStep())
 			kept := slices.ContainsFunc(r.position.status.GetCheckpoints(), func(k *proto.CheckpointInfo) bool { return k.GetLocation() == c.GetLocation() })
@@ -153,7 +153,7 @@ func (l *leader) reshard(r *run, now time.Time) *write {
 		return l.endResharding(r, now, err)
 	}
 	r.reshard.forming = time.Time{}
-	then := stageTraining.at(r.position.lastStep)
+	then := stageTraining.at(r.position.LastStep)
 	return l.withSpec(r, l.reform(r, now, originOf(from), then, func(p *position) {
 		outdated := r.job.Idle(r.rows(splitTrain))
 		p.status.Notices = slices.DeleteFunc(p.status.Notices, func(n *proto.Notice) bool { return slices.Contains(outdated, n.GetText()) })
@@ -209,9 +209,9 @@ func (l *leader) servers(r *run, now time.Time) int {
 func (l *leader) gone(name string, now time.Time) bool {
 	n := l.nodes[name]
 	if n == nil {
-		return now.Sub(l.elected) > l.replaceAfter
+		return now.Sub(l.elected) > l.cfg.ReplaceAfter
 	}
-	return n.dead && !n.alive(now) && now.Sub(n.deadSince) > l.replaceAfter
+	return n.dead && !n.alive(now) && now.Sub(n.deadSince) > l.cfg.ReplaceAfter
 }
 
 // serversAwaited is how many servers must be there before a job's shards are placed. A job that is resharded
@@ -223,7 +223,7 @@ func (l *leader) serversAwaited(r *run, now time.Time) int {
 		return l.serversNeeded(l.serversAsked(r.entry, now), now)
 	case r.reshard.forming.IsZero():
 		r.reshard.forming = now
-	case now.Sub(r.reshard.forming) > l.replaceAfter:
+	case now.Sub(r.reshard.forming) > l.cfg.ReplaceAfter:
 		return min(k.Replicas, k.PS/2+1)
 	case l.makesDo(now):
 		return k.PS/2 + 1
@@ -239,7 +239,7 @@ func (l *leader) reshardDetail(r *run, now time.Time) string {
 		return fmt.Sprintf("; changes from %d to %d shards at step %d", s.GetFrom(), s.GetTo(), s.GetStep())
 	case r.yields:
 		return "; stops at a checkpoint, to let the follower's job pass"
-	case r.orderedStep() < r.position.lastStep:
+	case r.orderedStep() < r.position.LastStep:
 		return fmt.Sprintf("; stops at step %d to change to %d shards", r.orderedStep(), s.GetTo())
 	case r.reshardingIs(proto.Resharding_STATE_WANTED):
 		return fmt.Sprintf("; changes to %d shards between the next training steps", s.GetTo())

@@ -15,12 +15,8 @@ import (
 
 // Reshard stores that a job is to have another number of shards.
 func (c *controlService) Reshard(ctx context.Context, r *proto.ReshardRequest) (*proto.JobStatus, error) {
-	l, err := c.service.leading(ctx)
-	if err != nil {
-		return nil, err
-	}
 	var e *entry
-	err = l.commit(ctx, func(now time.Time) (*write, error) {
+	l, err := c.service.change(ctx, func(l *leader, now time.Time) (_ *write, err error) {
 		if e, err = l.toReshard(ctx, r.GetJob()); err != nil {
 			return nil, err
 		}
@@ -30,7 +26,7 @@ func (c *controlService) Reshard(ctx context.Context, r *proto.ReshardRequest) (
 		return l.requestShards(e, int(r.GetShards()), now)
 	})
 	if err != nil {
-		return nil, c.service.failure(ctx, err)
+		return nil, err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

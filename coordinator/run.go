@@ -104,7 +104,7 @@ func newRun(l *leader, e *entry) (*run, error) {
 	if err != nil {
 		return nil, fmt.Errorf("spec of job %s: %w", e.name, err)
 	}
-	r := &run{entry: e, job: j, lanes: task.NewLanes(j.Spec.Train.Lanes), usage: make(map[string]float64), unheard: maps.Clone(e.position.cpu)}
+	r := &run{entry: e, job: j, lanes: task.NewLanes(j.Spec.Train.Lanes), usage: make(map[string]float64), unheard: maps.Clone(e.position.CPU)}
 	r.checkpoints = &checkpoints{leader: l, run: r, failure: e.position.status.GetCheckpointError()}
 	r.failures.of = map[string]failure{}
 	r.taken = time.Now()
@@ -154,17 +154,17 @@ func (r *run) setStage() error {
 		if r.measured = full; full.Spec.Data.Events != nil {
 			weights, _ := blendOf(r.position.status.GetRecommender()) // it was checked when it came
 			r.measured = full.WithBlend(weights)
-		} else if c := calibration.At(r.position.stageScores(), r.position.start); c != nil {
+		} else if c := calibration.At(r.position.stageScores(), r.position.Start); c != nil {
 			r.measured = full.WithCalibration(c.Of)
 		}
 		r.job = r.position.finalJob(r.measured)
-		r.measured = r.measured.HavingLearned(r.position.marks)
+		r.measured = r.measured.HavingLearned(r.position.Marks)
 		r.stageSpec = r.job.JSON()
 	}
 	if r.layout, err = newLayout(r.job); err != nil {
 		return err
 	}
-	if r.position.searchModel == modelWinner {
+	if r.position.SearchModel == modelWinner {
 		return r.search.carry(full)
 	}
 	return nil
@@ -173,7 +173,7 @@ func (r *run) setStage() error {
 // beginPhase prepares the memory of the stage that the position names.
 func (r *run) beginPhase() {
 	r.evaluation, r.reshard.floor = nil, nil
-	r.keepBehind(time.Unix(0, r.position.enteredNano))
+	r.keepBehind(time.Unix(0, r.position.EnteredNano))
 	switch r.position.stage() {
 	case stageSurveying:
 		n := r.job.Spec.Cluster.Shards
@@ -290,7 +290,7 @@ func (r *run) cpuSeconds() float64 {
 
 // samples is how many training samples the first steps consumed.
 func (r *run) samples(steps uint64) uint64 {
-	return uint64(r.sequence().Samples(int64(steps - min(steps, r.position.start))))
+	return uint64(r.sequence().Samples(int64(steps - min(steps, r.position.Start))))
 }
 
 // fail notes the first reason to end the job as failed.
@@ -310,7 +310,7 @@ func (r *run) noteGroups(n *node, nodes map[string]*node, now time.Time) {
 			continue
 		}
 		if g.GetError() != "" {
-			from := r.position.origin
+			from := r.position.Origin
 			own := from != nil && (!from.WarmStart || r.position.inFinalStage()) && from.DataDigest == "" // a checkpoint of this very job
 			if !r.placement.Formed && g.GetUnusable() && !(own && g.GetOutage()) && r.unusable(&r.placement.Shards[g.GetShard()], nodes) {
 				r.fail(!own, "%s: %s", n.name, g.GetError())
@@ -327,7 +327,7 @@ func (r *run) noteGroups(n *node, nodes map[string]*node, now time.Time) {
 			s.ready[n.name] = true
 		}
 		s.configured = s.configured || g.GetConfigured() && g.GetLeader()
-		if limit := r.position.lastStep; g.GetVersion() > limit {
+		if limit := r.position.LastStep; g.GetVersion() > limit {
 			r.fail(false, "shard %d on %s is at step %d, but only %d were ordered", g.GetShard(), n.name, g.GetVersion(), limit)
 		}
 		r.compareHashes(at, g.GetVersion(), nodes, now)

@@ -100,8 +100,8 @@ func (r *run) schema(s shard.ID) *proto.Schema {
 		ClipNorm:  r.job.Spec.Train.ClipNorm, NoiseScale: r.job.Spec.Train.NoiseScale, NoiseDense: r.layout.noise, Freeze: r.layout.freeze,
 		Budget: r.job.Spec.Budget.TrainingBytes(),
 	}
-	if r.position.searchModel == modelWinner {
-		w.Phase, w.Base, w.CarryDense = 1, r.position.start, r.search.settings.RetrainFrom == job.FromSupernet
+	if r.position.SearchModel == modelWinner {
+		w.Phase, w.Base, w.CarryDense = 1, r.position.Start, r.search.settings.RetrainFrom == job.FromSupernet
 		if r.search.settings.RetrainFrom == job.FromFresh {
 			w.Seed = random.Stream(w.Seed, random.Search, 1<<32, 0, 0)
 		}

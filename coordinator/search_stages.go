@@ -38,7 +38,7 @@ type widthSearch struct {
 // stage is the job that workers are given in the stage under way.
 func (s *widthSearch) stage(full *job.Job) (*job.Job, error) {
 	s.settings = full.Spec.Search
-	if s.run.position.searchModel != modelWinner {
+	if s.run.position.SearchModel != modelWinner {
 		return full.Supernet(), nil
 	}
 	return s.winner(full)
@@ -178,10 +178,10 @@ func (s *widthSearch) survey(now time.Time, keep func(p *position)) *write {
 	if !r.job.Spec.Search.KeepSupernet {
 		return s.leader.move(r, now, keep, stageSurveying.enter)
 	}
-	if _, ok := r.checkpoints.at(r.position.lastStep); !ok {
+	if _, ok := r.checkpoints.at(r.position.LastStep); !ok {
 		return nil
 	}
-	return s.leader.move(r, now, keep, func(p *position) { p.pin(p.lastStep) }, stageSurveying.enter)
+	return s.leader.move(r, now, keep, func(p *position) { p.pin(p.LastStep) }, stageSurveying.enter)
 }
 
 // surveyed makes the search space of the shards' surveys and begins the search.
@@ -225,10 +225,10 @@ func (s *widthSearch) retrain(now time.Time) *write {
 	record.CPUSeconds = map[string]float64{
 		modelSupernet: r.record.CPUSeconds[modelSupernet], "search": r.cpuSeconds() - r.record.CPUSeconds[modelSupernet]}
 	w := s.leader.move(r, now, func(p *position) {
-		p.searchModel, p.status.Stage = modelWinner, modelWinner
+		p.SearchModel, p.status.Stage = modelWinner, modelWinner
 		stageReshaping.enter(p)
-		p.start = p.lastStep + 1
-		p.lastStep = p.start
+		p.Start = p.LastStep + 1
+		p.LastStep = p.Start
 	})
 	return r.staged(s.withRecord(w, &record))
 }
@@ -236,13 +236,13 @@ func (s *widthSearch) retrain(now time.Time) *write {
 // reshaped begins the retraining once all shards have their new tables.
 func (s *widthSearch) reshaped(now time.Time) *write {
 	r := s.run
-	if r.step() < r.position.lastStep {
+	if r.step() < r.position.LastStep {
 		return nil
 	}
 	return s.leader.move(r, now, func(p *position) {
-		p.factor, p.status.Stopped = 1, ""
+		p.Factor, p.status.Stopped = 1, ""
 		p.status.Epochs = uint64(r.job.Spec.Train.Epochs)
-		p.status.Steps = p.start + uint64(r.job.Steps(r.rows(splitTrain)))
+		p.status.Steps = p.Start + uint64(r.job.Steps(r.rows(splitTrain)))
 		r.train(p)
 	})
 }

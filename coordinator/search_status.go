@@ -33,7 +33,7 @@ func (s *widthSearch) report() []byte {
 			all := s.trials.After(s.scored)
 			report.Trials, report.Front = all[max(0, len(all)-trialsTold):], strategy.Front(all)
 		}
-		if c := r.pinned(func(step uint64) bool { return r.position.searchModel == modelSupernet || step < r.position.start }); c != nil {
+		if c := r.pinned(func(step uint64) bool { return r.position.SearchModel == modelSupernet || step < r.position.Start }); c != nil {
 			report.Checkpoint = c.GetLocation()
 		}
 		text, err := json.Marshal(report)

@@ -76,28 +76,13 @@ type Service struct {
 	log     *slog.Logger
 	metrics *metrics
 	store   store.Store
-	initial []byte           // Config.Submit
-	follows *proto.FollowJob // Config.Follow
-	// identity: see Config.
-	identity *identity.Source
-	owned    bool // the store is closed by Run
-	// replaceAfter and oneVersion: see Config.
-	replaceAfter  time.Duration
-	oneVersion    bool
-	checkpointDir string           // see Config
-	localDir      string           // likewise
-	allowed       AllowedLocations // likewise
-	keepJobs      int              // likewise
-	// metricsAddress: see Config.
-	metricsAddress string
-	storage        follower.Storage // see Config
-	chainedRows    uint64
-	relays         func(*job.Job) bool // see Config
-	// publishedJob is the name of the initial job if its model goes to the store at models.
-	publishedJob, models string
-	written              string // see follower.Written
-	listener             net.Listener
-	server               *grpc.Server
+	cfg     Config
+	owned   bool // the store is closed by Run
+	// publishedJob is the name of the initial job if its model goes to Config.Publish.
+	publishedJob string
+	written      string // see follower.Written
+	listener     net.Listener
+	server       *grpc.Server
 	// receivers are the goroutines that read Join streams.
 	receivers sync.WaitGroup
 	// led is the state while this coordinator leads, else nil.
@@ -119,18 +104,13 @@ func New(cfg Config) (*Service, error) {
 		return nil, fmt.Errorf("configure coordinator: %w", err)
 	}
 	cfg = cfg.withDefaults()
-	s := &Service{keys: keys{cfg.Cluster}, identity: cfg.Identity, log: cfg.Logger, initial: cfg.Submit, follows: cfg.Follow, store: cfg.Store, listener: cfg.Listener, replaceAfter: cfg.ReplaceAfter, oneVersion: cfg.OneVersion, metricsAddress: cfg.MetricsAddress, storage: cfg.Storage, chainedRows: cfg.ChainedRows}
-	s.relays = cfg.Relays
-	s.checkpointDir = cfg.CheckpointDir
-	s.localDir = cfg.LocalDir
-	s.allowed = cfg.Allowed
-	s.keepJobs = cfg.KeepJobs
+	s := &Service{keys: keys{cfg.Cluster}, cfg: cfg, log: cfg.Logger, store: cfg.Store, listener: cfg.Listener}
 	if cfg.Publish != "" {
 		j, err := job.FromJSON(cfg.Submit)
 		if err != nil {
 			return nil, fmt.Errorf("configure coordinator: %w", err)
 		}
-		s.publishedJob, s.models, s.written = j.Metadata.Name, cfg.Publish, follower.Written(j)
+		s.publishedJob, s.written = j.Metadata.Name, follower.Written(j)
 	}
 	var err error
 	if s.listener == nil {
@@ -231,12 +211,12 @@ func (s *Service) campaign(ctx context.Context) {
 	s.setObstacle(nil)
 	s.log.Info("coordinator leads", "node", s.self.Node, "term", rights.Term())
 	s.metrics.leads.Set(1)
-	l.unfinished = l.interruptedAs(s.initial)
+	l.unfinished = l.interruptedAs(s.cfg.Submit)
 	s.led.Store(l)
-	if s.initial != nil {
+	if s.cfg.Submit != nil {
 		s.receivers.Go(func() { s.submitInitial(ctx, l) })
 	}
-	if s.follows != nil {
+	if s.cfg.Follow != nil {
 		s.receivers.Go(func() { s.followInitial(ctx, l) })
 	}
 	err = l.lead(ctx)
@@ -296,7 +276,7 @@ func (s *Service) failure(ctx context.Context, err error) error {
 		return s.refuse(ctx) // certainly not written
 	case errors.Is(err, store.ErrTooLarge):
 		return status.Error(codes.InvalidArgument, err.Error())
-	case isStoreError(err):
+	case errors.As(err, new(*storeError)):
 		return status.Error(codes.Unavailable, err.Error())
 	}
 	return err

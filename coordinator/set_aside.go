@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,9 +18,7 @@ import (
 
 // setAside notes the first reason.
 func (e *entry) setAside(why error) {
-	if e.aside == nil {
-		e.aside = why
-	}
+	e.aside = cmp.Or(e.aside, why)
 }
 
 // complete makes a job of what was read of it.
@@ -68,7 +67,7 @@ func (l *leader) chooseRun() {
 		if e.started() && l.run == nil {
 			l.run = l.load(e)
 		}
-		if (e.placement != nil || e.position.placed) && (last == nil || e.position.turn >= last.position.turn) && (e.ended() || e.aside == nil) {
+		if (e.placement != nil || e.position.Placed) && (last == nil || e.position.Turn >= last.position.Turn) && (e.ended() || e.aside == nil) {
 			last = e
 		}
 	}

@@ -16,7 +16,7 @@ import (
 func (r *run) awaitsSnapshot() bool {
 	d := &r.job.Spec.Data
 	prepared := d.Events != nil && d.Events.Digest != "" // its records are built, so the log need not be there
-	return r.snapshot == nil && r.position.digest == "" && d.Format != job.FormatSynthetic && !prepared
+	return r.snapshot == nil && r.position.Digest == "" && d.Format != job.FormatSynthetic && !prepared
 }
 
 // storeSnapshot is the write that makes a worker's list of files the job's, or nil.
@@ -53,12 +53,12 @@ func (l *leader) checkOtherData(r *run, now time.Time) {
 		return len(workers) > 0 && !slices.ContainsFunc(workers, func(n *node) bool { return !holds(n) })
 	}
 	readsDifferently := func(n *node) bool {
-		return n.worker(r.id()).GetSameFiles() && n.report.GetBuild() != r.position.readBy
+		return n.worker(r.id()).GetSameFiles() && n.report.GetBuild() != r.position.ReadBy
 	}
 	switch {
 	case r.snapshot != nil && all(readsDifferently):
 		r.fail(false, "its files are unchanged, but fathom %s reads other records from them than %s, with which the job began: submit it again to train it with this version",
-			workers[0].report.GetBuild(), cmp.Or(r.position.readBy, "the earlier version"))
+			workers[0].report.GetBuild(), cmp.Or(r.position.ReadBy, "the earlier version"))
 	case r.submitted.Follows && all(func(n *node) bool { return n.worker(r.id()).GetOtherData() }):
 		r.fail(false, "%s", r.outage.why)
 	}

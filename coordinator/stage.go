@@ -63,7 +63,7 @@ const (
 	stageUnknown stage = ""
 )
 
-// These values of position.split name no split of the data.
+// These values of position.Split name no split of the data.
 const (
 	splitCalibrated = "calibrated"
 	splitLevel      = "level"
@@ -71,46 +71,41 @@ const (
 	splitSurvey     = "survey"
 )
 
+// storedStages has the phase and the split that stand for each stage. The split tells stages apart only while evaluating.
+// Those of the final stage are stored like the first ones.
+var storedStages = []struct {
+	stage, final stage
+	phase        proto.Phase
+	split        string
+}{
+	{stagePending, stagePending, proto.Phase_PHASE_PENDING, ""},
+	{stageStarting, stageStarting, proto.Phase_PHASE_STARTING, ""},
+	{stageScoringServed, stageScoringServed, proto.Phase_PHASE_EVALUATING, splitServed},
+	{stageScoringFile, stageScoringFile, proto.Phase_PHASE_EVALUATING, splitTrain},
+	{stageTraining, stageFinalTraining, proto.Phase_PHASE_TRAINING, ""},
+	{stageValidating, stageValidating, proto.Phase_PHASE_EVALUATING, splitValid},
+	{stageSurveying, stageSurveying, proto.Phase_PHASE_SURVEYING, splitSurvey},
+	{stageSearching, stageSearching, proto.Phase_PHASE_SEARCHING, splitValid},
+	{stageReshaping, stageReshaping, proto.Phase_PHASE_RESHAPING, ""},
+	{stageRevalidating, stageRevalidating, proto.Phase_PHASE_EVALUATING, splitCalibrated},
+	{stageTesting, stageFinalTesting, proto.Phase_PHASE_EVALUATING, splitTest},
+	{stageFittingBlend, stageFittingBlend, proto.Phase_PHASE_EVALUATING, job.SplitBlend},
+	{stageFittingLevel, stageFittingLevel, proto.Phase_PHASE_EVALUATING, splitLevel},
+	{stageEnded, stageEnded, proto.Phase_PHASE_DONE, ""},
+	{stageEnded, stageEnded, proto.Phase_PHASE_FAILED, ""},
+	{stageEnded, stageEnded, proto.Phase_PHASE_CANCELLED, ""},
+}
+
 // stage derives the stage from the stored members.
 func (p *position) stage() stage {
-	switch p.status.GetPhase() {
-	case proto.Phase_PHASE_PENDING:
-		return stagePending
-	case proto.Phase_PHASE_STARTING:
-		return stageStarting
-	case proto.Phase_PHASE_TRAINING:
+	for _, is := range storedStages {
+		if is.phase != p.status.GetPhase() || is.phase == proto.Phase_PHASE_EVALUATING && is.split != p.Split {
+			continue
+		}
 		if p.inFinalStage() {
-			return stageFinalTraining
+			return is.final
 		}
-		return stageTraining
-	case proto.Phase_PHASE_EVALUATING:
-		switch p.split {
-		case splitTrain:
-			return stageScoringFile
-		case splitServed:
-			return stageScoringServed
-		case splitValid:
-			return stageValidating
-		case splitCalibrated:
-			return stageRevalidating
-		case job.SplitBlend:
-			return stageFittingBlend
-		case splitLevel:
-			return stageFittingLevel
-		case splitTest:
-			if p.inFinalStage() {
-				return stageFinalTesting
-			}
-			return stageTesting
-		}
-	case proto.Phase_PHASE_SURVEYING:
-		return stageSurveying
-	case proto.Phase_PHASE_SEARCHING:
-		return stageSearching
-	case proto.Phase_PHASE_RESHAPING:
-		return stageReshaping
-	case proto.Phase_PHASE_DONE, proto.Phase_PHASE_FAILED, proto.Phase_PHASE_CANCELLED:
-		return stageEnded
+		return is.stage
 	}
 	return stageUnknown
 }
@@ -123,41 +118,16 @@ func (p *position) inFinalStage() bool {
 
 // stored returns the phase and the split that stand for a stage. For stageEnded, they are those of a job that is done.
 func (s stage) stored() (phase proto.Phase, split string) {
-	switch s {
-	case stagePending:
-		return proto.Phase_PHASE_PENDING, ""
-	case stageStarting:
-		return proto.Phase_PHASE_STARTING, ""
-	case stageScoringServed:
-		return proto.Phase_PHASE_EVALUATING, splitServed
-	case stageScoringFile:
-		return proto.Phase_PHASE_EVALUATING, splitTrain
-	case stageTraining, stageFinalTraining:
-		return proto.Phase_PHASE_TRAINING, ""
-	case stageValidating:
-		return proto.Phase_PHASE_EVALUATING, splitValid
-	case stageSurveying:
-		return proto.Phase_PHASE_SURVEYING, splitSurvey
-	case stageSearching:
-		return proto.Phase_PHASE_SEARCHING, splitValid
-	case stageReshaping:
-		return proto.Phase_PHASE_RESHAPING, ""
-	case stageRevalidating:
-		return proto.Phase_PHASE_EVALUATING, splitCalibrated
-	case stageTesting, stageFinalTesting:
-		return proto.Phase_PHASE_EVALUATING, splitTest
-	case stageFittingBlend:
-		return proto.Phase_PHASE_EVALUATING, job.SplitBlend
-	case stageFittingLevel:
-		return proto.Phase_PHASE_EVALUATING, splitLevel
-	case stageEnded:
-		return proto.Phase_PHASE_DONE, ""
+	for _, is := range storedStages {
+		if s == is.stage || s == is.final {
+			return is.phase, is.split
+		}
 	}
 	panic(fmt.Sprintf("coordinator: BUG: stage %q cannot be stored", s))
 }
 
 // enter changes a position to the stage. Whether training and testing are the final ones follows from inFinalStage.
-func (s stage) enter(p *position) { p.status.Phase, p.split = s.stored() }
+func (s stage) enter(p *position) { p.status.Phase, p.Split = s.stored() }
 
 // at returns the stage, up to or at a step, as what follows the forming of the tables.
 func (s stage) at(step uint64) target {

@@ -31,10 +31,10 @@ func (l *leader) start(r *run, now time.Time) *write {
 		return w
 	}
 	// A model that only the servers have gives way once the data have proved sound.
-	if r.placement == nil && !r.open() && !r.position.resumes && (l.held == nil || r.position.digest != "") {
+	if r.placement == nil && !r.open() && !r.position.Resumes && (l.held == nil || r.position.Digest != "") {
 		return l.placeShards(r, now)
 	}
-	if r.position.digest == "" {
+	if r.position.Digest == "" {
 		if w := l.inspected(r, now); w != nil || r.fault != nil {
 			return w
 		}
@@ -53,10 +53,10 @@ func (l *leader) start(r *run, now time.Time) *write {
 		formed.Formed = true
 		return l.setPlacement(r, &formed)
 	}
-	if r.position.digest == "" || r.checkpoints.dirCheck != dirChecked {
+	if r.position.Digest == "" || r.checkpoints.dirCheck != dirChecked {
 		return nil
 	}
-	if then := r.position.then; then != nil && then.Phase == proto.Phase_PHASE_DONE {
+	if then := r.position.Then; then != nil && then.Phase == proto.Phase_PHASE_DONE {
 		return l.finish(r, now) // it went back to its best model, and nothing is left to do
 	}
 	return l.move(r, now, r.begin)
@@ -145,19 +145,16 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 	if slices.ContainsFunc(live, reading) && now.Sub(r.firstInspected) < inspectionPatience {
 		return nil
 	}
-	var agreed *proto.DataReport
+	agreed := workers[0].worker(r.id()).GetData()
 	for _, n := range workers {
 		data := n.worker(r.id()).GetData()
-		if agreed == nil {
-			agreed = data
-		}
 		if data.GetDigest() != agreed.GetDigest() {
 			r.fail(true, "the workers see different data: %s has digest %s, %s has %s%s; data.root must name the same files on every machine",
 				workers[0].name, agreed.GetDigest(), n.name, data.GetDigest(), r.difference(n, workers[0]))
 			return nil
 		}
 	}
-	if from := r.position.origin; from != nil && from.DataDigest != "" && from.DataDigest != agreed.GetDigest() {
+	if from := r.position.Origin; from != nil && from.DataDigest != "" && from.DataDigest != agreed.GetDigest() {
 		r.fail(true, "the data are not those of the checkpoint %s: they have digest %s, it was made with %s%s",
 			from.Location, agreed.GetDigest(), from.DataDigest, r.difference(workers[0]))
 		return nil
@@ -194,23 +191,23 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 	if awaitsServers { // these do not depend on the cluster, and show that the data are read
 		return l.setPosition(r.entry, now, func(p *position) {
 			p.status.Splits = agreed.GetSplits()
-			p.status.Steps = p.start + uint64(steps.Steps())
+			p.status.Steps = p.Start + uint64(steps.Steps())
 		})
 	}
 	w := l.setPosition(r.entry, now, func(p *position) {
 		l.note(r, p, now)
-		p.digest, p.marks = agreed.GetDigest(), agreed.GetMarks()
-		p.readBy = workers[0].report.GetBuild()
+		p.Digest, p.Marks = agreed.GetDigest(), agreed.GetMarks()
+		p.ReadBy = workers[0].report.GetBuild()
 		p.status.Splits, p.status.TeacherAuc = agreed.GetSplits(), agreed.GetTeacherAuc()
 		p.status.Notices = r.notices(stage, int64(rows), agreed)
 		if fields := agreed.GetFields(); len(fields) <= fieldsMax {
 			p.status.Fields = p.withMissingBefore(fields)
 		}
-		if r.submitted.Follows && p.then == nil { // else it has begun already
-			p.smoothing = calibration.SmoothingOf(stage, agreed)
+		if r.submitted.Follows && p.Then == nil { // else it has begun already
+			p.Smoothing = calibration.SmoothingOf(stage, agreed)
 		}
 		p.status.Parts = agreed.GetParts()
-		p.status.Steps = p.start + uint64(p.sequence(stage).Steps())
+		p.status.Steps = p.Start + uint64(p.sequence(stage).Steps())
 		if full != nil {
 			p.status.Epochs, p.status.SpecDigest = uint64(stage.Spec.Train.Epochs), full.Digest()
 		}

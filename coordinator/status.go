@@ -26,7 +26,7 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 		l.measure(r, s, now)
 		s.EarliestEnd = r.earliestEnd()
 		if r.phase() == proto.Phase_PHASE_TRAINING {
-			s.TrainSeconds += seconds(now.Sub(time.Unix(0, r.position.enteredNano)))
+			s.TrainSeconds += seconds(now.Sub(time.Unix(0, r.position.EnteredNano)))
 			if rate := r.progress.Rate(now); rate > 0 {
 				s.SamplesPerSecond = rate // else the average so far
 			}
@@ -36,6 +36,7 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 			}
 		}
 		s.Tables = r.sumTables(r.newest(l.nodes))
+		s.CheckpointError, s.Outage = r.checkpoints.failure, r.outage.why
 	}
 	for _, r := range []*run{l.run, l.held} {
 		if r == nil || r.entry != e {
@@ -45,9 +46,6 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 		if withSpec {
 			s.TrainedSpec = r.lastSpec()
 		}
-	}
-	if r := l.active(); r != nil && r.entry == e {
-		s.CheckpointError, s.Outage = r.checkpoints.failure, r.outage.why
 	}
 	if withSpec && e.phase() == proto.Phase_PHASE_DONE {
 		s.Snapshot = e.snapshot
@@ -74,30 +72,25 @@ func (l *leader) informed(e *entry, now time.Time) bool {
 // time on from there.
 func (l *leader) note(r *run, p *position, now time.Time) {
 	l.measure(r, p.status, now)
-	p.cpu = maps.Clone(r.unheard)
-	if p.cpu == nil {
-		p.cpu = make(map[string]float64, len(l.nodes))
-	}
+	p.CPU = map[string]float64{}
+	maps.Copy(p.CPU, r.unheard)
 	for _, n := range l.nodes {
-		p.cpu[n.name] = math.Round(n.report.GetCpuSeconds()*100) / 100
+		p.CPU[n.name] = math.Round(n.report.GetCpuSeconds()*100) / 100
 	}
 }
 
 // measure fills in what reports tell of a run under way. The average speed is
 // what remains when training is over.
 func (l *leader) measure(r *run, s *proto.JobStatus, now time.Time) {
-	s.Step, s.FirstStep = max(s.GetStep(), r.step()), r.position.start
+	s.Step, s.FirstStep = max(s.GetStep(), r.step()), r.position.Start
 	r.progress.AddTo(s.GetFields())
 	s.Notices = r.withNotices(s.GetNotices())
-	s.Loss = r.progress.Loss()
-	if s.GetLoss() == 0 {
-		s.Loss = r.position.status.GetLoss()
-	}
+	s.Loss = cmp.Or(r.progress.Loss(), r.position.status.GetLoss())
 	if r.phase() == proto.Phase_PHASE_TRAINING {
-		spent := s.GetTrainSeconds() + seconds(now.Sub(time.Unix(0, r.position.enteredNano)))
+		spent := s.GetTrainSeconds() + seconds(now.Sub(time.Unix(0, r.position.EnteredNano)))
 		samples := r.samples(s.GetStep()) + s.GetFinalStage().GetSamplesBefore()
-		if r.position.searchModel == modelWinner { // the time is that of the supernet, too
-			samples += uint64(r.sequence().Samples(int64(r.position.start - 1)))
+		if r.position.SearchModel == modelWinner { // the time is that of the supernet, too
+			samples += uint64(r.sequence().Samples(int64(r.position.Start - 1)))
 		}
 		if spent > 0 {
 			s.SamplesPerSecond = float64(samples) / spent
@@ -140,7 +133,7 @@ func (l *leader) does(r *run, now time.Time) string {
 		if wait := l.trainWait(r, now); wait != "" {
 			return wait
 		}
-		if r.step() >= r.position.lastStep {
+		if r.step() >= r.position.LastStep {
 			return r.whereabouts() + ": compares the replicas"
 		}
 		return r.whereabouts() + r.placement.changes()
@@ -192,7 +185,7 @@ func (r *run) whereabouts() string {
 // earliestEnd is the step at which early stopping ends the training if no validation is better from now on. It is 0 if the last epoch
 // ends it anyway.
 func (r *run) earliestEnd() uint64 {
-	s, t, first := r.position.status, &r.job.Spec.Train, r.position.start
+	s, t, first := r.position.status, &r.job.Spec.Train, r.position.Start
 	if t.EarlyStopping == nil || s.GetEpochs() == 0 || s.GetSteps() <= first || r.position.inFinalStage() || r.job.Spec.Data.InTime() {
 		return 0
 	}
@@ -205,7 +198,7 @@ func (r *run) earliestEnd() uint64 {
 			best = max(best, score.GetVersion())
 		}
 	}
-	if end := max(best+steps(t.EarlyStopping.Patience), r.position.lastStep); end < s.GetSteps() {
+	if end := max(best+steps(t.EarlyStopping.Patience), r.position.LastStep); end < s.GetSteps() {
 		return end
 	}
 	return 0
@@ -216,12 +209,11 @@ func (l *leader) startDetail(r *run, now time.Time) string {
 	if servers, drained := l.takers(now); r.placement == nil && len(servers) < l.serversAwaited(r, now) {
 		wait := fmt.Sprintf("waits for parameter servers: %d of %d have joined", len(servers), l.serversAwaited(r, now))
 		if len(drained) > 0 {
-			slices.Sort(drained)
 			wait += fmt.Sprintf(", not counting those that are drained (%s): fathom node undrain NAME takes one back", strings.Join(drained, ", "))
 		}
 		waits = append(waits, wait)
 	}
-	if r.position.digest == "" {
+	if r.position.Digest == "" {
 		workers := l.live(roleWorker, now)
 		inspecting := 0
 		for _, n := range workers {
@@ -246,7 +238,7 @@ func (l *leader) startDetail(r *run, now time.Time) string {
 		}
 		waits = append(waits, fmt.Sprintf("starts the shards: %d of %d are ready", formed, len(r.placement.Shards)))
 	}
-	if r.checkpoints.resuming && r.position.resumes {
+	if r.checkpoints.resuming && r.position.Resumes {
 		waits = append(waits, strings.TrimSuffix("looks for a checkpoint to continue from: "+r.checkpoints.unlisted, ": "))
 	}
 	if r.checkpoints.awaitsDir() {
@@ -328,7 +320,7 @@ func (l *leader) holds(node string, now time.Time) (replicas, leaders uint32) {
 
 // nodeStatuses lists the members, the leader itself included.
 func (l *leader) nodeStatuses(now time.Time) []*proto.NodeStatus {
-	all := []*proto.NodeStatus{{Node: l.self.Node, Role: roleCoordinator, Address: l.self.Address, MetricsAddress: l.metricsAddress, Alive: true, CpuSeconds: control.CPUSeconds()}}
+	all := []*proto.NodeStatus{{Node: l.self.Node, Role: roleCoordinator, Address: l.self.Address, MetricsAddress: l.cfg.MetricsAddress, Alive: true, CpuSeconds: control.CPUSeconds()}}
 	for _, n := range l.nodes {
 		s := &proto.NodeStatus{Node: n.name, Role: n.role, Address: n.address,
 			Pool: n.report.GetPool(), MetricsAddress: n.report.GetMetricsAddress(), Alive: n.alive(now), CpuSeconds: n.report.GetCpuSeconds(),

@@ -34,8 +34,8 @@ func (l *leader) readModel(ctx context.Context, location string) (at string, of 
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	if l.storage != nil {
-		if at, err = l.storage.Newest(ctx, location); err != nil {
+	if l.cfg.Storage != nil {
+		if at, err = l.cfg.Storage.Newest(ctx, location); err != nil {
 			return "", nil, err
 		}
 	}
@@ -166,27 +166,27 @@ func updatesOf(of *checkpoint.Source) (uint64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("position of the checkpoint: %w", err)
 	}
-	switch at.searchModel {
+	switch at.SearchModel {
 	case modelSupernet:
 		return 0, errors.New("the checkpoint is of the supernet of a search: continue from the model that was trained with its winner")
 	case modelWinner:
-		return of.Step - at.start, nil
+		return of.Step - at.Start, nil
 	}
 	return of.Step, nil
 }
 
 // goOn changes the position of a new job to that of one with a predecessor.
 func (p *predecessor) goOn(at *position) {
-	at.generation = 1
+	at.Generation = 1
 	at.inherit(&p.origin)
 	at.status.Inherited, at.status.Notices = p.inherited, bounded(p.changes)
 }
 
 // inherit lets a position begin behind the steps of an earlier model.
 func (p *position) inherit(from *origin) {
-	p.origin = from
-	p.start = from.Version
-	p.lastStep = from.Version
+	p.Origin = from
+	p.Start = from.Version
+	p.LastStep = from.Version
 	p.status.Step = from.Version
 }
 
@@ -196,11 +196,11 @@ func (r *run) notices(stage *job.Job, rows int64, data *proto.DataReport) []*pro
 	// A restored job has the workers' notices already, from its checkpoint.
 	all := slices.DeleteFunc(slices.Clone(r.position.status.GetNotices()), func(n *proto.Notice) bool { return !strings.HasPrefix(n.GetText(), changePrefix) })
 	for _, f := range stage.Spec.Data.Begun() {
-		if from := r.position.origin; from != nil && f.Vectors.Frozen && cmp.Or(from.Frozen[f.Name], f.Vectors.Digest) != f.Vectors.Digest {
+		if from := r.position.Origin; from != nil && f.Vectors.Frozen && cmp.Or(from.Frozen[f.Name], f.Vectors.Digest) != f.Vectors.Digest {
 			all = append(all, &proto.Notice{Text: changePrefix + "the frozen vectors of field " + f.Name + " have changed: they replace those that the network was trained with"})
 		}
 	}
-	for _, name := range cmp.Or(r.position.origin, &origin{}).Constants {
+	for _, name := range cmp.Or(r.position.Origin, &origin{}).Constants {
 		if !slices.Contains(stage.Spec.Data.Constants(), name) {
 			all = append(all, &proto.Notice{Text: changePrefix + name + " was constant or empty so far, and is now fitted on the new data: the model begins to learn from it"})
 		}
@@ -221,7 +221,7 @@ func (r *run) notices(stage *job.Job, rows int64, data *proto.DataReport) []*pro
 // the vectors already that its fields began with.
 func (r *run) restoreSource() *proto.RestoreSource {
 	var s *proto.RestoreSource
-	from := r.position.origin
+	from := r.position.Origin
 	if from != nil {
 		s = &proto.RestoreSource{Location: from.Location, Step: from.Step, Heir: from.WarmStart, Version: from.Version, Artifact: from.Artifact, Chained: from.Chained}
 		if from.Rearranged {

@@ -68,8 +68,8 @@ func (s *Server) statusOf(h *hostedGroup, err error) error {
 	if errors.Is(err, context.Canceled) {
 		return status.FromContextError(err).Err()
 	}
-	var r *refusal
-	if !errors.As(err, &r) {
+	r, ok := errors.AsType[*refusal](err)
+	if !ok {
 		r = &refusal{reason: proto.Reason_REASON_WRONG_SHARD, err: err}
 		for _, known := range reasons {
 			if errors.Is(err, known.err) {

@@ -99,7 +99,7 @@ func amend(ctx context.Context, b checkpoint.Bucket, f checkpoint.File, builder 
 	if len(f.Bases) == 0 {
 		return nil
 	}
-	r, err := checkpoint.OpenFile(ctx, b, "", f)
+	r, err := checkpoint.OpenFile(ctx, b, f)
 	if err != nil {
 		return err
 	}

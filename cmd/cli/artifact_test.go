@@ -208,7 +208,7 @@ func (m *localModel) train(t *testing.T) {
 // about describes the model with the score that it has on the servers.
 func (m *localModel) about(t *testing.T) artifact.About {
 	t.Helper()
-	schema, _, err := m.client.Describe(t.Context(), 0, m.at)
+	schema, _, err := m.client.Describe(t.Context(), m.at)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,12 +33,7 @@ func (p *Plan) Plain() bool {
 			return false
 		}
 	}
-	for _, parts := range p.Fields {
-		if len(parts) != 1 || parts[0].Key != (Key{}) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(p.Fields, func(parts []Part) bool { return len(parts) != 1 || parts[0].Key != (Key{}) })
 }
 
 // Used reports for every dimension of every field's embedding, [fields*width], whether a row fills it.

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
+	"slices"
 	"sort"
 	"strings"
 )
@@ -59,12 +60,7 @@ func scaledOf(precision string) (scaled, bool) {
 // fits reports whether there is a scale for every dimension of a row.
 func (f scaled) fits(width int) bool {
 	bytes, err := hex.DecodeString(f.hex)
-	for _, b := range bytes {
-		if b == 0 || b == 255 {
-			return false
-		}
-	}
-	return err == nil && (len(bytes) == 1 || len(bytes) >= width)
+	return err == nil && !slices.Contains(bytes, 0) && !slices.Contains(bytes, 255) && (len(bytes) == 1 || len(bytes) >= width)
 }
 
 // scale is that of a dimension.

@@ -22,16 +22,6 @@ const tinySample = 200
 // logitBin is the weighted samples with nearly the same logit.
 type logitBin struct{ samples, positives, logit float64 }
 
-// Platt fits sigmoid(slope*logit(score) + offset) to the collected labels, by maximum likelihood. Both
-// corrections are shrunk towards none, and vanish if sampling error explains them: a small holdout must not
-// add its noise to every score. ok is false if a class is missing. The same blocks give the same bits.
-//
-// The scores have the slope was already, or 0 for none, and the bounds are those of the product.
-// The collector's Result must have been called.
-func (c *Collector) Platt(was float64) (slope, offset float64, ok bool) {
-	return c.PlattAtRate(was, 0)
-}
-
 // KeepSlope lets Platt fit only the offset, and that exactly. It is for records that a model has learned, which would make any slope too steep.
 func (c *Collector) KeepSlope() {
 	c.keepsSlope = true
@@ -84,9 +74,16 @@ func (c *Collector) SlopePenalty(factor float64) float64 {
 // KeepsSlope reports whether KeepSlope was called.
 func (c *Collector) KeepsSlope() bool { return c.keepsSlope }
 
-// PlattAtRate is Platt for a random sample of records whose rate of positives is known, unless that is 0. The mean score then
+// Platt fits sigmoid(slope*logit(score) + offset) to the collected labels, by maximum likelihood. Both
+// corrections are shrunk towards none, and vanish if sampling error explains them: a small holdout must not
+// add its noise to every score. ok is false if a class is missing. The same blocks give the same bits.
+//
+// The scores have the slope was already, or 0 for none, and the bounds are those of the product.
+// The collector's Result must have been called.
+//
+// For a random sample of records, rate is their known rate of positives, or else 0. The mean score then
 // follows this rate, which is far less noisy than that of the sample.
-func (c *Collector) PlattAtRate(was, rate float64) (slope, offset float64, ok bool) {
+func (c *Collector) Platt(was, rate float64) (slope, offset float64, ok bool) {
 	bins := c.bins
 	var samples, positives float64
 	for _, b := range bins {

@@ -94,8 +94,8 @@ func TestAKnownRateCorrectsTheMeanWithLessNoise(t *testing.T) {
 		wrong := func(slope, offset float64, _ bool) float64 {
 			return math.Pow(sums(all.bins, slope, offset).predicted/100_000-rate, 2)
 		}
-		fromLabels += wrong(c.Platt(0))
-		fromRate += wrong(c.PlattAtRate(0, rate))
+		fromLabels += wrong(c.Platt(0, 0))
+		fromRate += wrong(c.Platt(0, rate))
 	}
 	if fromRate > fromLabels/2 {
 		t.Errorf("the squared error of the mean score is %.4f with the rate, and %.4f without", fromRate, fromLabels)
@@ -106,10 +106,10 @@ func TestASmallHoldoutHardlyMovesAnInheritedSlope(t *testing.T) {
 	var free, trusted float64
 	for seed := range uint64(100) {
 		c := collect(planted(seed, 60, 1, 0))
-		slope, _, _ := c.Platt(0)
+		slope, _, _ := c.Platt(0, 0)
 		free = max(free, math.Abs(slope-1))
 		c.TrustSlope()
-		slope, _, _ = c.Platt(0)
+		slope, _, _ = c.Platt(0, 0)
 		trusted = max(trusted, math.Abs(slope-1))
 	}
 	if free < 0.3 || trusted > 0.15 {
@@ -117,7 +117,7 @@ func TestASmallHoldoutHardlyMovesAnInheritedSlope(t *testing.T) {
 	}
 	c := collect(planted(0, 20_000, 0.6, 0))
 	c.TrustSlope()
-	if slope, _, _ := c.Platt(0); math.Abs(slope-0.6) > 0.04 {
+	if slope, _, _ := c.Platt(0, 0); math.Abs(slope-0.6) > 0.04 {
 		t.Errorf("a large holdout finds the slope %.2f, want 0.6", slope)
 	}
 }
@@ -125,7 +125,7 @@ func TestASmallHoldoutHardlyMovesAnInheritedSlope(t *testing.T) {
 func TestAKeptMeanStaysWhileTheSlopeIsFitted(t *testing.T) {
 	c := collect(planted(1, 20_000, 0.6, 1))
 	c.KeepMean()
-	slope, offset, _ := c.PlattAtRate(0, 0.9)
+	slope, offset, _ := c.Platt(0, 0.9)
 	before, after := sums(c.bins, 1, 0).predicted, sums(c.bins, slope, offset).predicted
 	if math.Abs(slope-0.6) > 0.04 || math.Abs(after/before-1) > 1e-4 {
 		t.Errorf("the slope %.2f predicts %.0f positives instead of %.0f", slope, after, before)
@@ -137,7 +137,7 @@ func TestAFewEqualScoresDoNotPassForTheMean(t *testing.T) {
 	a.Add([]float32{0.92, 0.92, 0.92}, []float32{1, 1, 0}, nil)
 	c := collect([]*Accumulator{a})
 	c.TrustSlope()
-	if slope, offset, _ := c.PlattAtRate(0, 0.73); slope != 1 || offset != 0 {
+	if slope, offset, _ := c.Platt(0, 0.73); slope != 1 || offset != 0 {
 		t.Errorf("three records give the slope %.2f and the offset %.2f", slope, offset)
 	}
 }
@@ -145,7 +145,7 @@ func TestAFewEqualScoresDoNotPassForTheMean(t *testing.T) {
 // platt fits the calibration of some blocks.
 func platt(blocks []*Accumulator, was float64) (slope, offset float64, ok bool) {
 	c := collect(blocks)
-	return c.Platt(was)
+	return c.Platt(was, 0)
 }
 
 func collect(blocks []*Accumulator) *Collector {

@@ -62,7 +62,7 @@ func TestACollectorGivesTheBitsOfMergeInAnyMemory(t *testing.T) {
 		if d := cmp.Diff(Merge(blocks), got); d != "" || err != nil || warnings > 1 || len(file.bytes) > 0 && !file.closed {
 			t.Fatalf("error %v, %d warnings, closed %v:\n%s", err, warnings, file.closed, d)
 		}
-		slope, offset, _ := c.Platt(0)
+		slope, offset, _ := c.Platt(0, 0)
 		if s, o, _ := platt(blocks, 0); s != slope || o != offset {
 			t.Fatalf("calibration %v and %v, want %v and %v", slope, offset, s, o)
 		}

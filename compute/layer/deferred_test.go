@@ -23,7 +23,7 @@ func TestANarrowedLayerSumsOverAllPiecesAndParts(t *testing.T) {
 		}
 	}
 	build := func() *MLP {
-		m := NewMLP(in, []int{70}, 0.3, false)
+		m := NewMLP(in, []int{70}, 1, 0.3, false)
 		m.OnlyInputs(used)
 		return m
 	}

@@ -98,7 +98,7 @@ func TestGateMatchesReference(t *testing.T) {
 func TestTowerIsAnMLPWithoutItsLastLayer(t *testing.T) {
 	const n, in = 7, 5
 	hidden := []int{6, 4}
-	m, tower := NewMLP(in, hidden, 0.3, true), NewTower(in, hidden, 0.3, true)
+	m, tower := NewMLP(in, hidden, 1, 0.3, true), NewTower(in, hidden, 0.3, true)
 	p, dp := tensors(m.Params("m"))
 	_, dTower := tensors(tower.Params("m"))
 	x, y, dy := values(1, n*in), make([]float32, n), values(2, n)

@@ -22,7 +22,7 @@ type Gate struct {
 
 // NewGate makes a gate for inputs and contexts of the given widths.
 func NewGate(context int, hidden []int, width int) *Gate {
-	return &Gate{mlp: NewMLPTo(context, hidden, width, 0, false), context: context, width: width}
+	return &Gate{mlp: NewMLP(context, hidden, width, 0, false), context: context, width: width}
 }
 
 // Params lists the tensors of the MLP.

@@ -25,12 +25,8 @@ type Headed struct {
 	dy     []float32
 }
 
-// NewHeaded makes a Residual with a last layer, for inputs of the given width.
-func NewHeaded(in int, shape ResidualShape) *Headed {
-	return headed(NewResidual(in, shape), len(shape.Hidden))
-}
-
-func headed(tower Body, layers int) *Headed {
+// NewHeaded adds a last layer to a tower of so many layers.
+func NewHeaded(tower Body, layers int) *Headed {
 	return &Headed{tower: tower, head: Linear{In: tower.Width(), Out: 1}, layers: layers, at: len(tower.Params(""))}
 }
 

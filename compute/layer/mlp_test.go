@@ -50,7 +50,7 @@ func TestMLPMatchesReference(t *testing.T) {
 		for _, batchNorm := range []bool{false, true} {
 			for _, dropout := range []float32{0, 0.4} {
 				t.Run(fmt.Sprint(hidden, batchNorm, dropout), func(t *testing.T) {
-					m := NewMLP(in, hidden, dropout, batchNorm)
+					m := NewMLP(in, hidden, 1, dropout, batchNorm)
 					params := m.Params("mlp")
 					p, dp := tensors(params)
 					x, dy := values(1, n*in), values(2, n)
@@ -91,7 +91,7 @@ func TestMLPMatchesReference(t *testing.T) {
 
 func TestMLPNamesItsTensors(t *testing.T) {
 	var got []string
-	for _, p := range NewMLP(3, []int{2}, 0, true).Params("mlp") {
+	for _, p := range NewMLP(3, []int{2}, 1, 0, true).Params("mlp") {
 		got = append(got, fmt.Sprintf("%s %v %v %s %d", p.Name, p.Shape, p.Kind, p.Init.Kind, p.Size()))
 	}
 	want := []string{
@@ -106,7 +106,7 @@ func TestMLPNamesItsTensors(t *testing.T) {
 }
 
 func TestMLPBackwardOfNoSamplesIsZero(t *testing.T) {
-	m := NewMLP(5, []int{4, 3}, 0.5, true)
+	m := NewMLP(5, []int{4, 3}, 1, 0.5, true)
 	p, dp := tensors(m.Params("mlp"))
 	m.Forward(p, nil, nil, 0, true, 1)
 	m.Backward(p, dp, nil, nil, 0)
@@ -117,7 +117,7 @@ func TestMLPBackwardOfNoSamplesIsZero(t *testing.T) {
 
 func TestFixedStatisticsTrainWhatIsServed(t *testing.T) {
 	const n, in = 20, 5
-	m := NewMLP(in, []int{4}, 0, true)
+	m := NewMLP(in, []int{4}, 1, 0, true)
 	m.FixStatistics()
 	p, dp := tensors(m.Params("mlp"))
 	x, served, trained := values(1, n*in), make([]float32, n), make([]float32, n)
@@ -131,7 +131,7 @@ func TestFixedStatisticsTrainWhatIsServed(t *testing.T) {
 
 func TestMLPEvaluatesEverySampleAlone(t *testing.T) {
 	const n, in = 50, 23
-	m := NewMLP(in, []int{31, 18}, 0.5, true)
+	m := NewMLP(in, []int{31, 18}, 1, 0.5, true)
 	p, dp := tensors(m.Params("mlp"))
 	x, whole, one := values(1, n*in), make([]float32, n), make([]float32, n)
 	m.Forward(p, whole, x, n, false, 1)
@@ -149,7 +149,7 @@ func TestMLPAllocatesNothing(t *testing.T) {
 		t.Skip("allocations cannot be counted under the race detector")
 	}
 	const n, in = 40, 23
-	m := NewMLP(in, []int{31, 18}, 0.5, true)
+	m := NewMLP(in, []int{31, 18}, 1, 0.5, true)
 	p, dp := tensors(m.Params("mlp"))
 	x, y, dx, dy := values(1, n*in), make([]float32, n), make([]float32, n*in), values(2, n)
 	size := n
@@ -166,7 +166,7 @@ func TestMLPAllocatesNothing(t *testing.T) {
 
 func BenchmarkMLP(b *testing.B) {
 	const n, in = 1024, 260
-	m := NewMLP(in, []int{400, 400, 400}, 0.1, true)
+	m := NewMLP(in, []int{400, 400, 400}, 1, 0.1, true)
 	p, dp := tensors(m.Params("mlp"))
 	x, y, dx, dy := values(1, n*in), make([]float32, n), make([]float32, n*in), values(2, n)
 	for b.Loop() {

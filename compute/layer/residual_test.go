@@ -88,7 +88,7 @@ func (s ResidualShape) reference(p [][]float64, x []float64, n, in int, masks []
 func TestHeadedIsALinearOverItsTower(t *testing.T) {
 	const n, in = 5, 3
 	shape := ResidualShape{Width: 4, Hidden: []int{3}, Peri: true}
-	h, tower, head := NewHeaded(in, shape), NewResidual(in, shape), Linear{In: 4, Out: 1}
+	h, tower, head := NewHeaded(NewResidual(in, shape), len(shape.Hidden)), NewResidual(in, shape), Linear{In: 4, Out: 1}
 	p, dp := tensors(h.Params("mlp"))
 	_, want := tensors(h.Params("mlp"))
 	x, dy, y, dx := values(1, n*in), values(2, n), make([]float32, n), make([]float32, n*in)
@@ -109,7 +109,7 @@ func TestHeadedIsALinearOverItsTower(t *testing.T) {
 
 func TestResidualNamesItsTensors(t *testing.T) {
 	var got []string
-	for _, p := range NewHeaded(3, ResidualShape{Width: 4, Hidden: []int{2}, Peri: true}).Params("mlp") {
+	for _, p := range NewHeaded(NewResidual(3, ResidualShape{Width: 4, Hidden: []int{2}, Peri: true}), 1).Params("mlp") {
 		got = append(got, fmt.Sprint(p.Name, p.Shape))
 	}
 	want := []string{

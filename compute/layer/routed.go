@@ -59,9 +59,6 @@ func (r *Routed) FixStatistics() {
 	}
 }
 
-// Headed returns the tower with a last layer.
-func (r *Routed) Headed() *Headed { return headed(r, len(r.layers)) }
-
 // Width is that of the last layer.
 func (r *Routed) Width() int { return r.layers[len(r.layers)-1].units.Width() }
 

@@ -1,13 +1,5 @@
 package layer
 
-// NewMLPTo makes an MLP whose last layer has out values per sample: Forward's y
-// and Backward's dy are [n, out].
-func NewMLPTo(in int, hidden []int, out int, dropout float32, batchNorm bool) *MLP {
-	m := NewMLP(in, hidden, dropout, batchNorm)
-	m.linear[len(hidden)].Out = out
-	return m
-}
-
 // Tower is the hidden layers of an MLP without its last one, for models that
 // combine them with something else. There is at least one hidden layer. Backward
 // takes dy [n, Width], which it uses as scratch.
@@ -15,7 +7,7 @@ type Tower struct{ *MLP }
 
 // NewTower makes the layers for inputs of the given width.
 func NewTower(in int, hidden []int, dropout float32, batchNorm bool) *Tower {
-	m := NewMLP(in, hidden, dropout, batchNorm)
+	m := NewMLP(in, hidden, 1, dropout, batchNorm)
 	m.linear = m.linear[:len(hidden)]
 	return &Tower{m}
 }

@@ -34,7 +34,7 @@ func (t *headTask) offsetTo(mean float64, c *eval.Collector, r eval.Result) (off
 	switch o := t.objective.(type) {
 	case logistic:
 		if 0 < mean && mean < 1 {
-			_, offset, _ = c.PlattAtRate(o.slope, mean)
+			_, offset, _ = c.Platt(o.slope, mean)
 		}
 	case deviance:
 		if o.power == 0 {

@@ -23,7 +23,7 @@ type Selector struct {
 
 // NewSelector makes the network from in numbers per sample to the logits of out gates.
 func NewSelector(in, hidden, out int) *Selector {
-	return &Selector{in: in, hidden: hidden, out: out, mlp: layer.NewMLPTo(in, []int{hidden}, out, 0, false)}
+	return &Selector{in: in, hidden: hidden, out: out, mlp: layer.NewMLP(in, []int{hidden}, out, 0, false)}
 }
 
 // Params lists the tensors in the order Forward and Backward take them.

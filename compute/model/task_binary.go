@@ -48,6 +48,6 @@ func (logistic) tally([]float64, []float32, float32, float64) {}
 func (logistic) finish(*eval.Result) {}
 
 func (l logistic) calibrate(c *eval.Collector, _ eval.Result) (slope, offset float64) {
-	slope, offset, _ = c.Platt(l.slope) // with one label it changes nothing
+	slope, offset, _ = c.Platt(l.slope, 0) // with one label it changes nothing
 	return slope, offset
 }

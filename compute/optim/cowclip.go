@@ -1,6 +1,7 @@
 package optim
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -35,9 +36,7 @@ func (o *cowClip) Update(w, slots, g []float32, s Step) {
 	n := len(w)
 	checkLengths(n, 2*n, slots, g)
 	p := o.room.Get().(*[]float32)
-	if cap(*p) < n {
-		*p = make([]float32, n)
-	}
+	*p = slices.Grow((*p)[:0], n)
 	clipped := (*p)[:n]
 	copy(clipped, g)
 	if o.c.WeightDecay != 0 {

@@ -3,6 +3,7 @@ package optim
 import (
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -68,7 +69,6 @@ type stepFactors struct {
 	// usual is the norm up to which a direction has the greatest trust ratio whatever the weights are, thanks to the floor.
 	usual float32
 }
-
 
 // magnitude returns the bits of a number without its sign. They are ordered as the numbers are, with NaN last.
 func magnitude(x float32) uint32 { return math.Float32bits(x) & math.MaxInt32 }
@@ -165,9 +165,7 @@ func (o *moments) update(f *stepFactors, w, slots, g []float32) {
 		return
 	}
 	p := o.directions.Get().(*[]float32)
-	if cap(*p) < n {
-		*p = make([]float32, n)
-	}
+	*p = slices.Grow((*p)[:0], n)
 	o.apply(f, w, slots[:n], slots[n:], g, (*p)[:n])
 	o.directions.Put(p)
 }
@@ -246,9 +244,7 @@ func (o *moments) Norms(w, slots, g []float32, s Step) (weight2, direction2 floa
 	checkLengths(n, 2*n, slots, g)
 	f := o.factors(s)
 	p := o.directions.Get().(*[]float32)
-	if cap(*p) < 3*n {
-		*p = make([]float32, 3*n)
-	}
+	*p = slices.Grow((*p)[:0], 3*n)
 	// The moments are those after the step, so they are made in a copy.
 	u, m, v := (*p)[:n], (*p)[n:2*n], (*p)[2*n:3*n]
 	copy(m, slots[:n])

@@ -46,7 +46,7 @@ func (e Evaluation) Fit(blocks *eval.Collector, result eval.Result) *proto.Calib
 	if head := j.Head(); !head.Plain {
 		return ofTasks(head.Calibrated(blocks, result))
 	}
-	slope, offset, ok := blocks.PlattAtRate(float64(j.Spec.Calibration.Slope), e.SampledRate)
+	slope, offset, ok := blocks.Platt(float64(j.Spec.Calibration.Slope), e.SampledRate)
 	if !ok && !e.Level {
 		return nil
 	}

@@ -91,7 +91,7 @@ func (s Smoothing) fit(j *job.Job, blocks *eval.Collector, learned eval.Result, 
 		offset := 0.0
 		learned.MeanLabel = cmp.Or(rate, learned.MeanLabel)
 		if mean := s.wanted(0, learned); 0 < mean && mean < 1 {
-			_, offset, _ = blocks.PlattAtRate(float64(j.Spec.Calibration.Slope), mean)
+			_, offset, _ = blocks.Platt(float64(j.Spec.Calibration.Slope), mean)
 		}
 		c := j.Recalibrated(1, offset)
 		return &proto.Calibration{Slope: c.Slope, Offset: c.Offset}

@@ -52,7 +52,7 @@ func Place(pools map[string][]string, domains map[string]Domain, shards, replica
 			one = " in one pool"
 		}
 		return nil, fmt.Errorf("%w: %d replicas of every shard need %d%s, %d missing (have %s)",
-			ErrNotEnoughNodes, replicas, replicas, one, replicas-most, have(all))
+			ErrNotEnoughNodes, replicas, replicas, one, replicas-most, cmp.Or(strings.Join(all, ", "), "none"))
 	}
 	s := 0
 	for _, name := range slices.Sorted(maps.Keys(shares)) {
@@ -155,11 +155,4 @@ func evenFirsts(placed [][]string) {
 			placed[i][0], placed[i][r] = to, placed[i][0]
 		}
 	}
-}
-
-func have(nodes []string) string {
-	if len(nodes) == 0 {
-		return "none"
-	}
-	return strings.Join(nodes, ", ")
 }

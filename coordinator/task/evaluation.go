@@ -98,10 +98,7 @@ func (e *Evaluation) Rebalance(workers []string) bool {
 		left[w]++
 		most = max(most, left[w])
 	}
-	idle := false
-	for _, n := range left {
-		idle = idle || n == 0
-	}
+	idle := slices.ContainsFunc(workers, func(w string) bool { return left[w] == 0 })
 	if orphans || idle && most >= 2 {
 		return e.assignment.Rebalance(workers)
 	}

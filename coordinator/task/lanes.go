@@ -89,10 +89,7 @@ func (l *Lanes) Reached(version uint64, now time.Time) {
 		return
 	}
 	if !l.reachedAt.IsZero() {
-		l.stepTimes = append(l.stepTimes, now.Sub(l.reachedAt)/time.Duration(version-l.version))
-		if len(l.stepTimes) > stepTimesKept {
-			l.stepTimes = l.stepTimes[1:]
-		}
+		l.stepTimes = append(newest(l.stepTimes, stepTimesKept-1), now.Sub(l.reachedAt)/time.Duration(version-l.version))
 	}
 	l.version, l.reachedAt = version, now
 	l.front = max(l.front, version)

@@ -135,7 +135,7 @@ func (s *speeds) judge(worker string, recent []float64) {
 	}
 }
 
-func newest(all []float64, n int) []float64 { return all[max(0, len(all)-n):] }
+func newest[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }
 
 // median is the lower one, so that the faster of two workers is the usual one.
 func median(all []float64) float64 { return slices.Sorted(slices.Values(all))[(len(all)-1)/2] }

@@ -134,13 +134,9 @@ func (c *Control) Restore(ctx context.Context, spec []byte, location string) (st
 
 // Enqueue is Submit with all that a request can ask for. It sets the request's Run, by which the
 // coordinator recognizes a repeated attempt.
-func (c *Control) Enqueue(ctx context.Context, request *proto.SubmitRequest) (reply *proto.SubmitReply, err error) {
+func (c *Control) Enqueue(ctx context.Context, request *proto.SubmitRequest) (*proto.SubmitReply, error) {
 	request.Run = rand.Uint64()
-	err = c.call(ctx, "submit job", func(ctx context.Context, cc services, o ...grpc.CallOption) (err error) {
-		reply, err = cc.Submit(ctx, request, o...)
-		return err
-	})
-	return reply, err
+	return ask(ctx, c, "submit job", services.Submit, request)
 }
 
 // Checkpoint makes a checkpoint of a job that trains and returns it when it

@@ -75,12 +75,11 @@ func (i Identity) Covers(node string) bool {
 	if !ok {
 		return node == i.Name
 	}
-	pool, number := "", rest
-	if cut := strings.LastIndexByte(rest, '-'); cut >= 0 {
-		pool, number = rest[:cut], rest[cut+1:]
-		if pool == "" || i.Name != i.Cluster+"-"+string(i.Role) {
-			return false
-		}
+	pool, number, inPool := strings.CutLast(rest, "-")
+	if !inPool {
+		number = rest
+	} else if pool == "" || i.Name != i.Cluster+"-"+string(i.Role) {
+		return false
 	}
 	return number != "" && !strings.ContainsFunc(number, func(r rune) bool { return r < '0' || r > '9' })
 }

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -62,10 +63,7 @@ type stamp [3]struct {
 // Load reads the credentials in dir. log gets a line for every rotation and for
 // every refused connection; nil: nobody.
 func Load(dir string, log *slog.Logger) (*Source, error) {
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
-	}
-	s := &Source{dir: dir, log: log, looked: time.Now()}
+	s := &Source{dir: dir, log: cmp.Or(log, slog.New(slog.DiscardHandler)), looked: time.Now()}
 	var err error
 	if s.stamp, err = s.files(); err != nil {
 		return nil, err

@@ -94,10 +94,7 @@ func check(state tls.ConnectionState, cluster string, roles []Role) error {
 	if peer.Cluster != cluster {
 		return fmt.Errorf("the certificate is of cluster %s, this is %s", peer.Cluster, cluster)
 	}
-	if slices.Contains(roles, peer.Role) {
-		return nil
-	}
-	if len(roles) == 0 {
+	if len(roles) == 0 || slices.Contains(roles, peer.Role) {
 		return nil
 	}
 	return fmt.Errorf("the certificate is of %s, want role %v", peer, roles)

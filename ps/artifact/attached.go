@@ -14,7 +14,7 @@ func (f File) Read(ctx context.Context, location string, use func(io.Reader) err
 	if err != nil {
 		return err
 	}
-	r, err := checkpoint.OpenFile(ctx, b, "", checkpoint.File{Name: f.Name, Bytes: f.Bytes, SHA256: f.SHA256})
+	r, err := checkpoint.OpenFile(ctx, b, checkpoint.File{Name: f.Name, Bytes: f.Bytes, SHA256: f.SHA256})
 	if err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func (s *stored) Read(ctx context.Context, i int, rows func(int, []shard.Key, []
 
 // alone opens a file without its bases.
 func (s *stored) alone(ctx context.Context, i int, f func(io.Reader, *fsm.CheckpointReader) error) (err error) {
-	r, err := checkpoint.OpenFile(ctx, s.bucket, "", s.files[i])
+	r, err := checkpoint.OpenFile(ctx, s.bucket, s.files[i])
 	if err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ type live struct {
 func (l *live) Shards() int { return len(l.routes) }
 
 func (l *live) Head(ctx context.Context) (Head, error) {
-	schema, factors, err := l.client.Describe(ctx, 0, l.version)
+	schema, factors, err := l.client.Describe(ctx, l.version)
 	if err != nil {
 		return Head{}, err
 	}

@@ -20,13 +20,8 @@ type Vectors struct {
 // vectorsAtOnce is how many rows a record batch has, all but the last.
 const vectorsAtOnce = 16384
 
-// NewVectors begins a file; id names its first column.
-func NewVectors(to io.Writer, id string, width int) (*Vectors, error) {
-	return NewTypedVectors(to, arrow.Field{Name: id, Type: arrow.BinaryTypes.String}, width)
-}
-
-// NewTypedVectors is NewVectors for ids of any type. Append each to IDs, and then call AddVector.
-func NewTypedVectors(to io.Writer, id arrow.Field, width int) (*Vectors, error) {
+// NewVectors begins a file; id is its first column. Unless that has strings, append each id to IDs, and then call AddVector.
+func NewVectors(to io.Writer, id arrow.Field, width int) (*Vectors, error) {
 	schema := arrow.NewSchema([]arrow.Field{
 		id,
 		{Name: "vector", Type: arrow.FixedSizeListOfNonNullable(int32(width), arrow.PrimitiveTypes.Float32)},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
 )
@@ -12,7 +13,7 @@ import (
 func TestVectorsAreReadBack(t *testing.T) {
 	const rows = vectorsAtOnce + 3 // two record batches
 	var b bytes.Buffer
-	w, err := NewVectors(&b, "page", 2)
+	w, err := NewVectors(&b, arrow.Field{Name: "page", Type: arrow.BinaryTypes.String}, 2)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -165,8 +165,8 @@ func (literalNames) Do(r *policy.Request) (_ *http.Response, err error) {
 var messageOfAzure = regexp.MustCompile(`<Message>([^<\n]*)`)
 
 func answerOfAzure(err error) answer {
-	var e *azcore.ResponseError
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*azcore.ResponseError](err)
+	if !ok {
 		return answer{}
 	}
 	a := answer{status: e.StatusCode, code: e.ErrorCode}

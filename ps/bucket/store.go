@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,9 +41,7 @@ type Object struct {
 
 func (s *Store) object(key string, size int64, modified time.Time, from source) Object {
 	d, _ := s.details(from)
-	if d.key != "" {
-		key = d.key
-	}
+	key = cmp.Or(d.key, key)
 	return Object{Key: key, Size: size, Version: d.version, Folder: d.folder || strings.HasSuffix(key, "/"), Modified: modified}
 }
 
@@ -66,12 +65,6 @@ func (s *Store) Stat(ctx context.Context, key string) (o Object, err error) {
 		return err
 	})
 	return o, s.orAbsent(ctx, key, err)
-}
-
-// Modified returns when the object of a key was last written.
-func (s *Store) Modified(ctx context.Context, key string) (at time.Time, err error) {
-	o, err := s.Stat(ctx, key)
-	return o.Modified, err
 }
 
 // orAbsent corrects the error of a refused call if the object is not there at all. S3 answers 403 for a missing key to

@@ -61,7 +61,8 @@ func Modified(ctx context.Context, location, name string) (time.Time, error) {
 		return time.Time{}, err
 	}
 	if o, ok := b.(object); ok {
-		return o.store.Modified(ctx, o.prefix+name)
+		found, err := o.store.Stat(ctx, o.prefix+name)
+		return found.Modified, err
 	}
 	info, err := os.Stat(filepath.Join(string(b.(directory)), name))
 	if err != nil {

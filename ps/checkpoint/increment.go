@@ -85,7 +85,7 @@ func ReadChain(ctx context.Context, b Bucket, f File, read func(files []io.Reade
 				return err
 			}
 		}
-		r, openErr := OpenFile(ctx, b, "", File{Name: link.Name, Bytes: link.Bytes, SHA256: link.SHA256})
+		r, openErr := OpenFile(ctx, b, File{Name: link.Name, Bytes: link.Bytes, SHA256: link.SHA256})
 		if i > 0 && errors.Is(openErr, fs.ErrNotExist) {
 			return damaged(link.Name, "it is gone, and this checkpoint is incremental to it: copy such a checkpoint together with the folders of its bases")
 		}

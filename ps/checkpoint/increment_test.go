@@ -72,7 +72,9 @@ func TestReadingEndsWithItsContext(t *testing.T) {
 	b := directory(t.TempDir())
 	m := commit(t, b, 1)
 	ctx, cancel := context.WithCancel(t.Context())
-	r, err := OpenFile(ctx, b, m.Name(), m.Files[0])
+	f := m.Files[0]
+	f.Name = m.Name() + "/" + f.Name
+	r, err := OpenFile(ctx, b, f)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -192,8 +192,8 @@ func Present(ctx context.Context, b Bucket, m *Manifest) error {
 
 // OpenFile opens a shard's file of a checkpoint. Its size and checksum are
 // compared at its end: the read that would be io.EOF fails instead. So do all once ctx has ended.
-func OpenFile(ctx context.Context, b Bucket, checkpoint string, f File) (io.ReadCloser, error) {
-	name := path.Join(checkpoint, f.Name)
+func OpenFile(ctx context.Context, b Bucket, f File) (io.ReadCloser, error) {
+	name := path.Clean(f.Name)
 	r, err := b.Open(ctx, name)
 	if err != nil {
 		return nil, err

@@ -113,7 +113,9 @@ func TestDamageIsFoundAndNamed(t *testing.T) {
 	b := directory(t.TempDir())
 	m := commit(t, b, 10)
 	read := func() error {
-		r, err := OpenFile(ctx, b, m.Name(), m.Files[0])
+		f := m.Files[0]
+		f.Name = m.Name() + "/" + f.Name
+		r, err := OpenFile(ctx, b, f)
 		if err != nil {
 			return err
 		}

@@ -125,7 +125,7 @@ func (v *Verifier) Damaged(ctx context.Context, location string, files []Base) (
 }
 
 func (f Base) verify(ctx context.Context, b Bucket) error {
-	r, err := OpenFile(ctx, b, "", File{Name: f.Name, Bytes: f.Bytes, SHA256: f.SHA256})
+	r, err := OpenFile(ctx, b, File{Name: f.Name, Bytes: f.Bytes, SHA256: f.SHA256})
 	if err != nil {
 		return err
 	}

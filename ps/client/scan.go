@@ -76,12 +76,12 @@ func (c *Client) ScanBy(ctx context.Context, byKey bool, i int, version uint64, 
 	}
 }
 
-// Describe returns the schema of shard i (its place in the routes) at a version,
+// Describe returns the schema of the shards at a version,
 // and the factors of the learning rates that rows of lazy tables were updated with.
-func (c *Client) Describe(ctx context.Context, i int, version uint64) (schema fsm.Schema, factors []table.Factor, err error) {
-	route := c.current()[i]
+func (c *Client) Describe(ctx context.Context, version uint64) (schema fsm.Schema, factors []table.Factor, err error) {
+	route := c.current()[0]
 	req := &proto.ScanRequest{Run: c.run, Shard: uint32(route.Shard), Version: version, Describe: true}
-	reply, err := c.transport.scan(ctx, i, req)
+	reply, err := c.transport.scan(ctx, 0, req)
 	if err == nil {
 		schema, err = fsm.ParseSchema(reply.GetSchema())
 	}

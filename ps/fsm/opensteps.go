@@ -6,6 +6,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/ps/wire"
+	"github.com/fathom-train/fathom/shard"
 )
 
 // chunk is one accepted command of an open step; push refers to it.
@@ -96,7 +97,7 @@ func (m *model) check(c *chunk) (status Status, complete bool, err error) {
 	}
 	n := int(c.push.Chunks)
 	// A sum of lanes has the share of all of them.
-	if most := (1 + int(id.More)) * MaxPendingChunks / (m.schema.Lanes * len(m.openSteps)); n > most {
+	if most := (1 + int(id.More)) * shard.PendingChunksMax / (m.schema.Lanes * len(m.openSteps)); n > most {
 		return Invalid, false, fmt.Errorf("%w: push of %d chunks, at most %d for %d of %d lanes", ErrInvalid, n, most, 1+int(id.More), m.schema.Lanes)
 	}
 	if l.have > 0 {

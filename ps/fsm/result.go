@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 )
@@ -48,24 +49,11 @@ const (
 	Invalid             // see ErrInvalid
 )
 
+var statusNames = map[Status]string{Accepted: "accepted", Duplicate: "duplicate", Ahead: "ahead",
+	Unconfigured: "unconfigured", Mismatch: "mismatch", Invalid: "invalid"}
+
 // String returns the outcome's name.
-func (s Status) String() string {
-	switch s {
-	case Accepted:
-		return "accepted"
-	case Duplicate:
-		return "duplicate"
-	case Ahead:
-		return "ahead"
-	case Unconfigured:
-		return "unconfigured"
-	case Mismatch:
-		return "mismatch"
-	case Invalid:
-		return "invalid"
-	}
-	return fmt.Sprintf("status %d", uint8(s))
-}
+func (s Status) String() string { return cmp.Or(statusNames[s], fmt.Sprintf("status %d", uint8(s))) }
 
 // Result answers one command. It is the same on every replica.
 type Result struct {

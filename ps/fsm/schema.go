@@ -102,11 +102,6 @@ const (
 	MaxPreImages = 64
 	// MaxTables bounds the tables of a shard.
 	MaxTables = 1 << 10
-	// MaxDenseFloats bounds the elements of all dense tensors of a shard.
-	MaxDenseFloats = shard.DenseFloatsMax
-	// MaxPendingChunks bounds open steps times lanes times chunks of one lane's
-	// push; with wire.MaxChunk it bounds the bytes that wait to be applied.
-	MaxPendingChunks = shard.PendingChunksMax
 )
 
 // Validate reports all faults of the schema.
@@ -119,8 +114,8 @@ func (s Schema) Validate() error {
 	if s.PipelineDepth < 0 || s.PipelineDepth > MaxPipelineDepth {
 		fault("pipeline depth %d, want 0 to %d", s.PipelineDepth, MaxPipelineDepth)
 	}
-	if s.Lanes*(1+s.PipelineDepth) > MaxPendingChunks {
-		fault("%d lanes with pipeline depth %d, their product is above %d", s.Lanes, s.PipelineDepth, MaxPendingChunks)
+	if s.Lanes*(1+s.PipelineDepth) > shard.PendingChunksMax {
+		fault("%d lanes with pipeline depth %d, their product is above %d", s.Lanes, s.PipelineDepth, shard.PendingChunksMax)
 	}
 	if s.Async && s.Lazy() {
 		fault("async with updates of every row at every step, which need steps in order")
@@ -163,8 +158,8 @@ func (s Schema) Validate() error {
 			fault("dense tensor %d twice", d.ID)
 		}
 		tensors[d.ID] = true
-		if d.Size < 1 || d.Size > MaxDenseFloats-total {
-			fault("dense tensor %d %q has %d elements, want 1 to %d for all of a shard", d.ID, d.Name, d.Size, MaxDenseFloats)
+		if d.Size < 1 || d.Size > shard.DenseFloatsMax-total {
+			fault("dense tensor %d %q has %d elements, want 1 to %d for all of a shard", d.ID, d.Name, d.Size, shard.DenseFloatsMax)
 			continue
 		}
 		total += d.Size

@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fathom-train/fathom/ps/wire"
+	"github.com/fathom-train/fathom/shard"
 )
 
 // goldenHash belongs to TestGoldenHash; it was computed by a separate program.
@@ -373,7 +374,7 @@ func TestSchemaFaultsAreAllNamed(t *testing.T) {
 	t.Parallel()
 	s := example(0, -1)
 	s.Tables[1].ID, s.Tables[1].Columns[0].Width = 0, 0
-	s.Dense[1].ID, s.Dense[1].Size, s.Dense[2].Optimizer.Name, s.Dense[0].Init.Kind = 1, MaxDenseFloats, "odd", "odd"
+	s.Dense[1].ID, s.Dense[1].Size, s.Dense[2].Optimizer.Name, s.Dense[0].Init.Kind = 1, shard.DenseFloatsMax, "odd", "odd"
 	_, err := MarshalSchema(s)
 	for _, want := range []string{"0 lanes", "-1 pre-images", "table 0 twice", "0 wide", "tensor 1 twice", "67108864 elements", "optimizer", "init"} {
 		if err == nil || !strings.Contains(err.Error(), want) {

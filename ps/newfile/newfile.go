@@ -40,9 +40,9 @@ func free(dir, prefix string, create func(path string) error) (path string, err 
 	return path, err
 }
 
-// Scratch makes a file without a name in the temporary directory. It is gone once it is closed or its process has ended.
-func Scratch() (*os.File, error) {
-	f, err := os.CreateTemp("", "fathom-")
+// Scratch makes a file without a name in dir, or for "" in the temporary directory. It is gone once it is closed or its process has ended.
+func Scratch(dir string) (*os.File, error) {
+	f, err := os.CreateTemp(dir, "fathom-")
 	if err != nil {
 		return nil, err
 	}

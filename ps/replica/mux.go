@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -84,8 +86,7 @@ func NewMux(l net.Listener, dial Dialer, self *identity.Source) *Mux {
 		groups:    map[string]*layer{},
 		silent:    map[net.Conn]struct{}{},
 	}
-	m.wg.Add(1)
-	go m.accept()
+	m.wg.Go(m.accept)
 	return m
 }
 
@@ -130,10 +131,7 @@ func (m *Mux) Group(name, advertise string, onHungUp func()) (*layer, error) {
 func (m *Mux) Close() error {
 	m.mu.Lock()
 	m.closed = true
-	var open []*layer
-	for _, l := range m.groups {
-		open = append(open, l)
-	}
+	open := slices.Collect(maps.Values(m.groups))
 	for conn := range m.silent {
 		conn.Close()
 	}
@@ -151,7 +149,6 @@ func (m *Mux) Close() error {
 func (m *Mux) OnTrouble(f func(error)) { m.onTrouble.Store(&f) }
 
 func (m *Mux) accept() {
-	defer m.wg.Done()
 	for failing := false; ; {
 		conn, err := m.listener.Accept()
 		if errors.Is(err, net.ErrClosed) {

@@ -119,9 +119,7 @@ func (g *Group) collect(queue <-chan proposal, n int) collection {
 		g.entries.Release(1)
 		g.cfg.Metrics.OutstandingBytes.Sub(float64(p.bytes))
 		if err != nil {
-			if c.err == nil {
-				c.err = err
-			}
+			c.err = cmp.Or(c.err, err)
 			continue
 		}
 		if result, ok := p.future.Response().(fsm.Result); ok {

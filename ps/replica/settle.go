@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -49,22 +50,14 @@ const settlePiece = 1 << 20
 
 // settle writes what a file holds to where it is, and syncs it. Zeros are what a
 // segment has where nothing was written yet.
-func settle(f interface {
-	io.ReaderAt
-	io.WriterAt
-	Sync() error
-}) error {
+func settle(f types.WritableFile) error {
 	b := make([]byte, settlePiece)
 	for at := int64(0); ; {
 		n, err := f.ReadAt(b, at)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return err
 		}
-		used := n
-		for used > 0 && b[used-1] == 0 {
-			used--
-		}
-		if used > 0 {
+		if used := len(bytes.TrimRight(b[:n], "\x00")); used > 0 {
 			if _, err := f.WriteAt(b[:used], at); err != nil {
 				return err
 			}

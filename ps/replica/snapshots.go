@@ -182,13 +182,7 @@ func (s *snapshots) inspect() ([]snapshot, error) {
 		}
 	}
 	slices.SortFunc(found, func(a, b snapshot) int {
-		switch {
-		case a.meta.Term != b.meta.Term:
-			return cmp.Compare(b.meta.Term, a.meta.Term)
-		case a.meta.Index != b.meta.Index:
-			return cmp.Compare(b.meta.Index, a.meta.Index)
-		}
-		return strings.Compare(b.dir, a.dir)
+		return cmp.Or(cmp.Compare(b.meta.Term, a.meta.Term), cmp.Compare(b.meta.Index, a.meta.Index), strings.Compare(b.dir, a.dir))
 	})
 	for i := range found {
 		if found[i].inspect(); found[i].err == nil {

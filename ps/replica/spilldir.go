@@ -1,10 +1,9 @@
 package replica
 
 import (
-	"errors"
 	"log/slog"
-	"os"
 
+	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/ps/table"
 )
 
@@ -13,14 +12,7 @@ type SpillDir string
 
 // Create implements table.Disk with a file that has no name, so that a crash leaves nothing behind.
 func (dir SpillDir) Create() (table.DiskFile, error) {
-	f, err := os.CreateTemp(string(dir), "aside-")
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Remove(f.Name()); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
+	return newfile.Scratch(string(dir))
 }
 
 // Failed implements table.Disk.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 	"path/filepath"
 	"runtime"
 	"sync/atomic"
@@ -86,7 +87,7 @@ func (s *store) verify() (first, last uint64, err error) {
 		return 0, 0, err
 	}
 	if last < known {
-		return 0, 0, damaged(s.newestSegment(), "the log ends at entry %d, entry %d was written", last, known)
+		return 0, 0, damaged(s.segment(math.MaxUint64), "the log ends at entry %d, entry %d was written", last, known)
 	}
 	// raft-wal makes new memory for every entry, twice. Beside a heap as small as that of a server that starts, the collector
 	// would take most of the time. This is never touched, so the system gives no memory for it.
@@ -142,8 +143,6 @@ func (s *store) segment(index uint64) string {
 	}
 	return found
 }
-
-func (s *store) newestSegment() string { return s.segment(1<<64 - 1) }
 
 // IsMonotonic tells raft that the log has no gaps.
 func (s *store) IsMonotonic() bool {

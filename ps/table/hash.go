@@ -6,13 +6,14 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
 
 // HashFloats returns the 128-bit XXH3 of the little-endian bytes of v: low
 // word, high word. State hashes are sums of it.
 func HashFloats(v []float32, seed uint64) [2]uint64 {
-	h := xxh3.Hash128Seed(asBytes(v), seed)
+	h := xxh3.Hash128Seed(wire.Bytes(v), seed)
 	return [2]uint64{h.Lo, h.Hi}
 }
 

@@ -117,6 +117,10 @@ func (t *Table) LeadRows(rows []float32, step uint64) {
 
 // gatherLazy is GatherOr at a step. With fresh, a key that may have a row reads as if it had got one at the beginning.
 func (t *Table) gatherLazy(dst []float32, keys []shard.Key, step uint64, fresh bool, absent func(dst []float32, k shard.Key)) {
+	if !t.lazy {
+		t.GatherOr(dst, keys, absent)
+		return
+	}
 	if t.replays() {
 		t.gatherReplayed(dst, keys, step, fresh, absent)
 		return
@@ -177,10 +181,6 @@ func (t *Table) askWhole(rows []uint32) {
 // past, but for those that the caller knows otherwise. Only a lazy table has
 // other ones than Gather's.
 func (t *Table) GatherAt(dst []float32, keys []shard.Key, step uint64) {
-	if !t.lazy {
-		t.Gather(dst, keys)
-		return
-	}
 	t.gatherLazy(dst, keys, step, true, t.initial)
 }
 
@@ -197,10 +197,6 @@ func (t *Table) GatherTrained(dst []float32, keys []shard.Key, step uint64) {
 		for i := range dst {
 			dst[i] = float32(math.Copysign(0, -1))
 		}
-	}
-	if !t.lazy {
-		t.GatherOr(dst, keys, absent)
-		return
 	}
 	t.gatherLazy(dst, keys, step, false, absent)
 }

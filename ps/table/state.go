@@ -8,6 +8,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -106,7 +107,7 @@ func (t *Table) unpack(dst, stored []float32) []float32 {
 			return dst
 		}
 	}
-	rest, src := dst, asBytes(stored)
+	rest, src := dst, wire.Bytes(stored)
 	for _, r := range t.runs {
 		if len(rest) == 0 {
 			return dst
@@ -150,7 +151,7 @@ func (t *Table) pack(stored, row []float32, stream uint64) {
 			return
 		}
 	}
-	dst, d := asBytes(stored), draws{stream: stream}
+	dst, d := wire.Bytes(stored), draws{stream: stream}
 	for _, r := range t.runs {
 		if r.int8 {
 			packInt8(dst, row[:r.n], &d)
@@ -190,8 +191,4 @@ func packInt8(dst []byte, values []float32, d *draws) {
 	for i, v := range values {
 		codes[i] = byte((int32(v*toFixed) + int32(d.next())) >> 16)
 	}
-}
-
-func asBytes(v []float32) []byte {
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(v))), 4*len(v))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/ps/wire"
 )
 
 // packedOn returns the bytes of a stored row and of its unpacked form, each with an untouched word behind it.
@@ -21,7 +22,7 @@ func packedOn(t *testing.T, path string, table *Table, row []float32, stream uin
 	stored := all[:table.rowFloats]
 	table.pack(stored, row, stream)
 	table.unpack(all[len(stored)+1:][:len(row)], stored)
-	return asBytes(all)
+	return wire.Bytes(all)
 }
 
 func TestEveryCodePathPacksRowsAlike(t *testing.T) {

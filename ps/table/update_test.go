@@ -7,6 +7,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -57,7 +58,7 @@ func trainOnThreads(t *testing.T, schema Schema, threads int) (hash [2]uint64, f
 			before = make([]float32, len(keys)*table.RowBefore())
 		}
 		table.UpdateRowsOn(threads, before, keys, counts, g, optim.At(step))
-		found = append(found, asBytes(before)...)
+		found = append(found, wire.Bytes(before)...)
 	}
 	return table.Hash(), found
 }
@@ -130,7 +131,7 @@ func updateBothWays(t *testing.T, single, sifted *Table, r *rand.Rand, step uint
 		got = make([]float32, len(kept)*size)
 		return got
 	}, keys, counts, g, optim.At(step))
-	if sifted.Hash() != single.Hash() || !slices.Equal(gotKeys, wantKeys) || !slices.Equal(asBytes(got), asBytes(want)) {
+	if sifted.Hash() != single.Hash() || !slices.Equal(gotKeys, wantKeys) || !slices.Equal(wire.Bytes(got), wire.Bytes(want)) {
 		t.Fatalf("step %d: the rows, the counts or what was kept differ", step)
 	}
 }

@@ -99,8 +99,8 @@ func (b *PushBuilder) finish() [][]byte {
 }
 
 func checkChunks(n int) {
-	if n > MaxChunks {
-		panic(fmt.Sprintf("ps/wire: BUG: push of %d chunks, at most %d are allowed", n, MaxChunks))
+	if n > shard.PendingChunksMax {
+		panic(fmt.Sprintf("ps/wire: BUG: push of %d chunks, at most %d are allowed", n, shard.PendingChunksMax))
 	}
 }
 

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -36,24 +37,14 @@ const (
 	kindScoringRequest Command = 10
 )
 
-// String returns the kind's name.
-func (c Command) String() string {
-	switch c {
-	case KindConfigure:
-		return "configure"
-	case KindPush:
-		return "push"
-	case KindReduce:
-		return "reduce"
-	case kindPullRequest, kindBF16Request, kindScoringRequest:
-		return "pull request"
-	case kindPullReply, kindSealedReply, kindPackedReply:
-		return "pull reply"
-	case kindPushHeader:
-		return "push header"
-	}
-	return fmt.Sprintf("kind %d", uint16(c))
+var commandNames = map[Command]string{
+	KindConfigure: "configure", KindPush: "push", KindReduce: "reduce", kindPushHeader: "push header",
+	kindPullRequest: "pull request", kindBF16Request: "pull request", kindScoringRequest: "pull request",
+	kindPullReply: "pull reply", kindSealedReply: "pull reply", kindPackedReply: "pull reply",
 }
+
+// String returns the kind's name.
+func (c Command) String() string { return cmp.Or(commandNames[c], fmt.Sprintf("kind %d", uint16(c))) }
 
 const (
 	magic        = 0x4d485446 // "FTHM"

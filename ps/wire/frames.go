@@ -1,6 +1,10 @@
 package wire
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/fathom-train/fathom/shard"
+)
 
 const (
 	framesHeaderSize = 8
@@ -29,7 +33,7 @@ func ParseFrames(b []byte) ([][]byte, error) {
 		return nil, fmt.Errorf("%w: frames of %d bytes, shorter than their header", ErrCorrupt, len(b))
 	}
 	count, rest := le.Uint32(b), b[framesHeaderSize:]
-	if count == 0 || count > MaxChunks || int(count) > len(rest)/(frameHeaderSize+envelopeSize) {
+	if count == 0 || count > shard.PendingChunksMax || int(count) > len(rest)/(frameHeaderSize+envelopeSize) {
 		return nil, fmt.Errorf("%w: %d frames in %d bytes", ErrCorrupt, count, len(b))
 	}
 	frames := make([][]byte, count)

@@ -35,8 +35,6 @@ const PhaseRelayed = 2
 const (
 	// MaxChunk bounds a push command in bytes, envelope included.
 	MaxChunk = shard.ChunkBytes
-	// MaxChunks bounds the chunks of one push.
-	MaxChunks = shard.PendingChunksMax
 	// MaxRowWidth bounds the gradient of one key in floats, so that at least
 	// one row fits into a chunk.
 	MaxRowWidth = 1 << 14

@@ -12,10 +12,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/shard"
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
+
+	"github.com/fathom-train/fathom/shard"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/*.hex")
@@ -430,7 +431,7 @@ func TestMalformedRequestsAndFramesAreRefused(t *testing.T) {
 	frames := AppendFrames(nil, [][]byte{make([]byte, 16), make([]byte, 24)})
 	for name, change := range map[string]func(b []byte) []byte{
 		"no frame":       func(b []byte) []byte { b[0] = 0; return b },
-		"many frames":    func(b []byte) []byte { le.PutUint32(b, MaxChunks); return b },
+		"many frames":    func(b []byte) []byte { le.PutUint32(b, shard.PendingChunksMax); return b },
 		"short frame":    func(b []byte) []byte { b[8] = 8; return b },
 		"huge frame":     func(b []byte) []byte { le.PutUint32(b[8:], 1<<31); return b },
 		"long frame":     func(b []byte) []byte { b[8] = 100; return b },

@@ -43,7 +43,7 @@ func newMeasures(o *model.Output, thresholds []float64, grouped bool, memory int
 		m.thresholds = thresholds
 	}
 	m.ranker.Grouped, m.ranker.Memory = grouped, memory
-	m.ranker.Create = func() (eval.Scratch, error) { return newfile.Scratch() }
+	m.ranker.Create = func() (eval.Scratch, error) { return newfile.Scratch("") }
 	return m
 }
 

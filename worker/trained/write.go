@@ -64,7 +64,7 @@ func FromServers(ctx context.Context, c control.API, self *identity.Source, s *p
 	if err != nil {
 		return nil, fmt.Errorf("spec of job %s from the coordinator: %w", s.GetJob(), err)
 	}
-	schema, _, err := ps.Describe(ctx, 0, version)
+	schema, _, err := ps.Describe(ctx, version)
 	if err != nil {
 		return nil, err
 	}

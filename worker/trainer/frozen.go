@@ -18,7 +18,7 @@ func (t *Trainer) frozenLayers(ctx context.Context) (unchanged, error) {
 	if err != nil {
 		return nil, err
 	}
-	schema, _, err := t.cfg.Client.Describe(ctx, 0, t.cfg.Base)
+	schema, _, err := t.cfg.Client.Describe(ctx, t.cfg.Base)
 	return func(id int, from, to uint64) bool {
 		for from < to && schema.Frozen(dense[id].Layer, from+1) {
 			from++

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/apache/arrow/go/v17/arrow"
+
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -75,7 +77,7 @@ type vectorWriter interface {
 func (w *vectorFile) begin(width int) (err error) {
 	switch w.format {
 	case "arrow":
-		w.arrow, err = artifact.NewVectors(w.to, w.id, width)
+		w.arrow, err = artifact.NewVectors(w.to, arrow.Field{Name: w.id, Type: arrow.BinaryTypes.String}, width)
 		return err
 	case "json":
 		return nil
@@ -139,7 +141,7 @@ func newKeptVectors(ctx context.Context, to *bufio.Writer, d job.Data, id string
 	if w.ids, err = dataset.NewCopier(ctx, d, []string{id}); err != nil {
 		return w, err
 	}
-	if w.file, err = artifact.NewTypedVectors(to, w.ids.Fields[0], width); err != nil {
+	if w.file, err = artifact.NewVectors(to, w.ids.Fields[0], width); err != nil {
 		w.ids.Close()
 	}
 	return w, err

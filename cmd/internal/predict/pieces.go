@@ -59,7 +59,7 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 	}
 	s := &scoring{Predictions: p, records: records, own: p.scorer.Team(), block: &eval.Accumulator{}}
 	s.first, s.end = p.Part.Range(records.Rows())
-	s.blocks = &eval.Collector{Memory: scoresMemory, Create: func() (eval.Scratch, error) { return newfile.Scratch() }, Warn: func(err error) {
+	s.blocks = &eval.Collector{Memory: scoresMemory, Create: func() (eval.Scratch, error) { return newfile.Scratch("") }, Warn: func(err error) {
 		p.Log.Warn("scores are kept in memory, because their temporary file cannot be written", "error", err)
 	}}
 	if p.asking != nil && p.asking.Other != nil {

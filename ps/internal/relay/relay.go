@@ -14,10 +14,11 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/wire"
+	"github.com/fathom-train/fathom/shard"
 )
 
 // bytesMax bounds what a relay holds, at what the open steps of a shard may hold.
-const bytesMax = wire.MaxChunks * wire.MaxChunk
+const bytesMax = shard.PendingChunksMax * wire.MaxChunk
 
 // Relay is safe for concurrent use. Its zero value is empty.
 type Relay struct {
