@@ -90,7 +90,7 @@ func (m *timing) write(s *stream, b []byte) (int, error) {
 // callCost is what one side spends on a request or a reply.
 func (m *timing) callCost(message any) float64 {
 	of, _ := message.(pb.Message)
-	return cost.Prices.Call/2 + m.whole(pb.Size(of))*m.Prices().Byte
+	return cost.Prices.Call/2 + m.whole(pb.Size(of))*cost.Prices.Byte
 }
 
 func (m *timing) server(cfg *ps.Config, d *disk) {
