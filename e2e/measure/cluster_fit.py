@@ -40,6 +40,4 @@ def fit() -> None:
     cost, explain = "./proto/job/cost", "./proto/job/explain"
     for package, flags in (cost, "-run=TestFitPrices -fit"), (explain, "-update"), (cost, "-v -run=TestTheEstimateMeets"):
         if subprocess.run(["go", "test", "-vet=off", package, *flags.split()], cwd=ROOT, check=False).returncode != 0:
-            raise SystemExit(
-                f"go test {package} {flags} has failed: if the estimate is off, measure with more --rounds on idle cores"
-            )
+            raise SystemExit(f"go test {package} {flags} has failed: if the estimate is off, measure with more --rounds on idle cores")
