@@ -133,6 +133,7 @@ func (c *cluster) small(shards int) []byte {
 		panic(err)
 	}
 	j := job.Job{APIVersion: job.APIVersion, Kind: job.Kind, Metadata: job.Metadata{Name: "small"}, Spec: job.Spec{
+		Defaults: job.DefaultsNone,
 		Data: job.Data{Root: root, Format: "csv", Train: []string{"train.csv"}, Valid: []string{"valid.csv"}, Test: []string{"test.csv"},
 			Fields: []job.Field{{Name: "size", Type: "numeric"}, {Name: "user"}, {Name: "item"}}},
 		Model:      model.Spec{Name: "deepfm", EmbeddingDim: 2, Hidden: []int{3}},
