@@ -25,7 +25,7 @@ type Headed struct {
 	dy     []float32
 }
 
-// NewHeaded adds a last layer to a tower of so many layers.
+// NewHeaded adds a last layer to a tower with the given number of layers.
 func NewHeaded(tower Body, layers int) *Headed {
 	return &Headed{tower: tower, head: Linear{In: tower.Width(), Out: 1}, layers: layers, at: len(tower.Params(""))}
 }

@@ -224,7 +224,7 @@ func (j *Job) withStateFor(ids int64) *Job {
 	return s
 }
 
-// OfServer is what the fullest of some servers holds of so many bytes. Shards are spread evenly, so
+// OfServer returns the share of the given bytes that the fullest server holds. Shards are spread evenly, so
 // it has their number rounded up.
 func (j *Job) OfServer(bytes int64, shards, servers int) int64 {
 	k := j.Spec.Cluster
