@@ -57,7 +57,7 @@ lint: ## check format, vet and staticcheck
 	.ci/run format vet static
 
 quickstart: build ## train the example on a local cluster
-	bin/fathom run deploy/jobs/quickstart.yaml
+	bin/fathom run deploy/jobs/quickstart.yaml --workers 1 --ps 1
 
 MODELS ?= $(filter-out search,$(patsubst deploy/jobs/frappe-%.yaml,%,$(wildcard deploy/jobs/frappe-*.yaml)))
 three-seeds := [2021, 2022, 2023]

@@ -55,6 +55,8 @@ type Config struct {
 	Host, Zone string
 	// MetricsAddress is reported to the coordinator, not listened on.
 	MetricsAddress string
+	// Guest says that the server runs in the process of a worker, which then reports the CPU time of both.
+	Guest bool
 	// Logger gets what matters; default: nothing is logged.
 	Logger *slog.Logger
 	// Registerer gets the metrics; default: none.

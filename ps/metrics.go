@@ -6,7 +6,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/ps/wire"
 )
 
@@ -48,7 +47,7 @@ func newMetrics(reg prometheus.Registerer, s *Server) *metrics {
 		func() float64 { return float64(s.totals().MemoryBytes) })
 	gauge("disk_free_bytes", "Room on the disk of the logs and snapshots; 0 where it is not known.",
 		func() float64 { left, _ := s.disk.look(); return float64(left) })
-	promauto.With(reg).NewCounterFunc(prometheus.CounterOpts(opts("cpu_seconds_total", "Processor time used.")), control.CPUSeconds)
+	promauto.With(reg).NewCounterFunc(prometheus.CounterOpts(opts("cpu_seconds_total", "Processor time used.")), s.cpuSeconds)
 	return &metrics{
 		pulls:       counter("pulls_total", "Pulls answered."),
 		pullRows:    counter("pull_rows_total", "Rows read by pulls."),

@@ -24,7 +24,7 @@ func (s *Server) report() *proto.NodeReport {
 	s.mu.Unlock()
 	r := &proto.NodeReport{
 		Node: s.cfg.Node, Role: role, Address: s.cfg.Advertise, Pool: s.cfg.Pool, Host: s.cfg.Host, Zone: s.cfg.Zone, MetricsAddress: s.cfg.MetricsAddress,
-		Incarnation: s.incarnation, CpuSeconds: control.CPUSeconds(), OrderRevision: obeyed,
+		Incarnation: s.incarnation, CpuSeconds: s.cpuSeconds(), OrderRevision: obeyed,
 		CertificateEndsUnix: s.cfg.Identity.Ends(), Build: control.Build(),
 	}
 	held, copied := s.use()
@@ -161,4 +161,12 @@ func tablesOf(stats fsm.Stats) []*proto.TableStatus {
 		})
 	}
 	return all
+}
+
+// cpuSeconds is the CPU time that counts for this server.
+func (s *Server) cpuSeconds() float64 {
+	if s.cfg.Guest {
+		return 0
+	}
+	return control.CPUSeconds()
 }

@@ -180,6 +180,9 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if err := train.Prepare(j, dir); err != nil {
 				return err
 			}
+			if err := train.ChooseSharing(dir, given); err != nil {
+				return err
+			}
 			if err := source.Store(args[0], dir); err != nil {
 				return err
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/show/progress"
 	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/cmd/internal/train/shortjob"
+	"github.com/fathom-train/fathom/deploy/jobfile"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -153,17 +154,28 @@ func resumeFollowing(a *app.App, dir string, f *runFlags) (*proto.FollowJob, *jo
 // storeFollowed returns the request for a job, and makes it that of the working directory. serves adds the server's events to it.
 func storeFollowed(a *app.App, stored *shortjob.Followed, path string, s shortjob.Whole, serves bool, f *runFlags) (*proto.FollowJob, *job.Job, error) {
 	dir := filepath.Dir(stored.Path)
-	what, j, err := f.job.FollowJob(path, s, true)
+	_, given, err := jobfile.Resolve(path, s.Text, s.Sets)
+	if err != nil {
+		return nil, nil, err
+	}
+	sizes, err := train.FollowerSets(dir, given)
+	if err != nil {
+		return nil, nil, err
+	}
+	what, j, err := f.job.FollowJob(path, shortjob.Whole{Text: s.Text, Sets: slices.Concat(s.Sets, sizes)}, true)
 	if err == nil && serves {
 		var more []string
 		if more, err = setsForServing(j, dir); err == nil {
-			what, j, err = f.job.FollowJob(path, shortjob.Whole{Text: s.Text, Sets: slices.Concat(s.Sets, more)}, true)
+			what, j, err = f.job.FollowJob(path, shortjob.Whole{Text: s.Text, Sets: slices.Concat(s.Sets, sizes, more)}, true)
 		}
 	}
 	if err != nil {
 		return nil, nil, err
 	}
 	if err := train.PrepareFollowing(j, dir); err != nil {
+		return nil, nil, err
+	}
+	if err := train.ChooseSharing(dir, given); err != nil {
 		return nil, nil, err
 	}
 	if stored.Moved() {

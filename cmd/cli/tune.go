@@ -220,6 +220,9 @@ func placeTrials(a *app.App, cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) er
 		t.OwnCheckpoints = near && j.Spec.Checkpoint.Dir == ""
 		return nil
 	}
+	if err := train.ChooseSharing(t.Dir, given); err != nil {
+		return err
+	}
 	jobfile.OneServer(j, given)
 	train.OneWorker(j, given)
 	train.FitMemory(j, machine.Memory(), cmd.Flags().Changed("workers"))

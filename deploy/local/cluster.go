@@ -114,14 +114,15 @@ func (c *Cluster) prepare() (err error) {
 		slog.Debug("the processes share no memory, and use sockets instead", "error", err)
 	}
 	for _, process := range c.plan.Processes {
-		log, err := openLog(LogFile(dir, process.Name), c.options.LogBytesMax)
-		if err != nil {
+		m := &member{cluster: c, process: process, ready: make(chan struct{}), ended: make(chan struct{})}
+		c.members = append(c.members, m)
+		if err := m.openLogs(); err != nil {
 			return err
 		}
-		c.members = append(c.members, &member{cluster: c, process: process, log: log,
-			ready: make(chan struct{}), ended: make(chan struct{})})
-		if process.Data {
-			if err := os.MkdirAll(DataDir(dir, process.Name), 0o755); err != nil {
+	}
+	for _, node := range c.plan.Nodes() {
+		if node.Data {
+			if err := os.MkdirAll(DataDir(dir, node.Name), 0o755); err != nil {
 				return fmt.Errorf("create data directory: %w", err)
 			}
 		}
@@ -137,7 +138,7 @@ func (c *Cluster) issue() error {
 	if err != nil {
 		return fmt.Errorf("credentials: %w", err)
 	}
-	for _, p := range c.plan.Processes {
+	for _, p := range c.plan.Nodes() {
 		r := certs.Request{Role: identity.Role(p.Role), Name: p.Name, Hosts: []string{host, "localhost", "::1"}}
 		if err := ca.Issue(CredentialsDir(dir, p.Name), r); err != nil {
 			return err
@@ -169,10 +170,12 @@ func (c *Cluster) startMembers(ctx context.Context) error {
 }
 
 // launch starts a command once its ports are free for it.
-func (c *Cluster) launch(cmd *exec.Cmd, ports []plan.Port) error {
+func (c *Cluster) launch(cmd *exec.Cmd, process plan.Process) error {
 	c.launching.Lock()
 	defer c.launching.Unlock()
-	c.ports.release(ports)
+	for _, node := range process.Nodes() {
+		c.ports.release(node.Ports)
+	}
 	return c.launcher.start(cmd)
 }
 
@@ -191,7 +194,7 @@ func (c *Cluster) account(role plan.Role, cmd *exec.Cmd) {
 	c.cpu[string(role)] += (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 }
 
-// CPUSeconds returns what ended processes have used, by role. A process that still
+// CPUSeconds returns what ended processes have used, by role. A guest's time counts for its host. A process that still
 // runs is not counted, so the sums are complete after Stop.
 func (c *Cluster) CPUSeconds() map[string]float64 {
 	c.mu.Lock()

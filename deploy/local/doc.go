@@ -16,6 +16,8 @@
 //	logs/<name>.log  standard output and error; the part before is <name>.log.1
 //	data/<name>      what etcd and the servers keep
 //
+// A guest (see plan.Process) has a log and data of its own, like a process.
+//
 // Children are in process groups of their own, so that an interrupt of the
 // terminal reaches only this process, which then stops them in order. On Linux
 // the kernel kills them when this process dies in whatever way.

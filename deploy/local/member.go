@@ -33,6 +33,8 @@ type member struct {
 	cluster *Cluster
 	process plan.Process
 	log     *logFile
+	// guestLog is nil unless the process has a guest.
+	guestLog *logFile
 	// ready is closed when the process serves for the first time, ended when it
 	// is not kept running any more.
 	ready, ended chan struct{}
@@ -41,6 +43,28 @@ type member struct {
 	mu     sync.Mutex // guards all below
 	cmd    *exec.Cmd  // running, or nil
 	starts int
+}
+
+// openLogs opens the log of the process and that of its guest.
+func (m *member) openLogs() (err error) {
+	o := m.cluster.options
+	m.log, err = openLog(LogFile(o.WorkDir, m.process.Name), o.LogBytesMax)
+	if guest := m.process.Guest; guest != nil && err == nil {
+		m.guestLog, err = openLog(LogFile(o.WorkDir, guest.Name), o.LogBytesMax)
+	}
+	return err
+}
+
+// logs returns the logs that are open.
+func (m *member) logs() []*logFile {
+	return slices.DeleteFunc([]*logFile{m.log, m.guestLog}, func(l *logFile) bool { return l == nil })
+}
+
+func (m *member) closeLogs() (err error) {
+	for _, log := range m.logs() {
+		err = errors.Join(err, log.close())
+	}
+	return err
 }
 
 // supervise keeps the process running until the cluster stops or gives it up.
@@ -108,7 +132,7 @@ func (m *member) runOnce() (detail string, final bool) {
 		return fmt.Sprintf("ended with status %d", code), code == exitInput
 	}
 	if status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signal() == syscall.SIGKILL && memoryKills() > killed {
-		return "ended by the kernel, because memory ran out: give the machine or its container more, or the job fewer workers and servers (--workers, --ps)", false
+		return m.cluster.outOfMemory(), false
 	}
 	return "ended by " + cmd.ProcessState.String(), false
 }
@@ -122,7 +146,9 @@ func (m *member) start() (*exec.Cmd, error) {
 	if c.isStopping() {
 		return nil, ErrStopped
 	}
-	args := c.plan.Expand(m.process.Args, c.ports.address, DataDir(c.options.WorkDir, m.process.Name), CredentialsDir(c.options.WorkDir, m.process.Name))
+	args := m.process.CommandLine(func(node plan.Process) []string {
+		return c.plan.Expand(node.Args, c.ports.address, DataDir(c.options.WorkDir, node.Name), CredentialsDir(c.options.WorkDir, node.Name))
+	})
 	cmd := exec.Command(c.options.Binary, args...)
 	cmd.Env = append(cmd.Environ(), c.options.Env...)
 	for _, e := range m.process.Env {
@@ -139,18 +165,23 @@ func (m *member) start() (*exec.Cmd, error) {
 		cmd.ExtraFiles = []*os.File{c.memory} // the first of these follows the three standard streams
 		cmd.Env = append(cmd.Env, MemoryVariable+"=3:"+c.memoryName)
 	}
-	cmd.Stderr = m.log
 	cmd.WaitDelay = pipeDelay
 	m.starts++
 	m.log.begin()
 	again := m.starts > 1
 	// The pid is set before the process can say that it is ready.
 	pid := make(chan int, 1)
-	cmd.Stdout = &readyWatcher{next: m.log, ready: func() { m.isReady(<-pid, again) }}
-	if err := c.launch(cmd, m.process.Ports); err != nil {
+	watched := &readyWatcher{next: m.log, ready: func() { m.isReady(<-pid, again) }}
+	cmd.Stdout, cmd.Stderr = watched, m.log
+	if m.guestLog != nil { // standard output is the guest's, and the host says on standard error that both are ready
+		cmd.Stdout, cmd.Stderr = m.guestLog, watched
+	}
+	if err := c.launch(cmd, m.process); err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(m.log, startNote+"%d, start %d\n", cmd.Process.Pid, m.starts)
+	for _, log := range m.logs() {
+		fmt.Fprintf(log, startNote+"%d, start %d\n", cmd.Process.Pid, m.starts)
+	}
 	pid <- cmd.Process.Pid
 	m.cmd = cmd
 	return cmd, nil

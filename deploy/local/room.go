@@ -19,7 +19,7 @@ const (
 // roomNeeded is what the processes write before they serve, less what they wrote in an
 // earlier run.
 func roomNeeded(p plan.Plan, has func(process string) bool) (n uint64) {
-	for _, process := range p.Processes {
+	for _, process := range p.Nodes() {
 		switch {
 		case !process.Data || has(process.Name):
 		case process.Role == plan.Etcd:

@@ -101,7 +101,7 @@ func (c *Cluster) stopRole(ctx context.Context, role plan.Role) (killed []string
 func (c *Cluster) cleanUp() error {
 	var errs []error
 	for _, m := range c.members {
-		if err := m.log.close(); err != nil {
+		if err := m.closeLogs(); err != nil {
 			// What the cluster did does not depend on it.
 			c.emit(Event{Process: m.process.Name, Kind: LogLost, Detail: err.Error()})
 		}

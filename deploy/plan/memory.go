@@ -42,19 +42,25 @@ func (p *Plan) shareMemory(bytes uint64) {
 	if bytes == 0 {
 		return
 	}
-	count := map[Role]uint64{}
-	for _, process := range p.Processes {
-		count[process.Role]++
+	nodes := p.Nodes()
+	count := map[Role]int{}
+	for _, node := range nodes {
+		count[node.Role]++
 	}
+	workers, others := count[Worker], len(nodes)-count[Worker]
 	for i := range p.Processes {
 		process := &p.Processes[i]
-		share := bytes / 100 * heapPercent[process.Role] / count[process.Role]
-		if process.Role == Worker {
-			share = workerHeap(bytes, int(count[Worker]), len(p.Processes)-int(count[Worker]))
+		var heap uint64
+		for _, node := range process.Nodes() {
+			if node.Role == Worker {
+				heap += workerHeap(bytes, workers, others)
+			} else {
+				heap += bytes / 100 * heapPercent[node.Role] / uint64(count[node.Role])
+			}
 		}
-		process.Env = append(process.Env, fmt.Sprintf("GOMEMLIMIT=%d", share))
+		process.Env = append(process.Env, fmt.Sprintf("GOMEMLIMIT=%d", heap))
 		if process.Role == Worker {
-			process.Args = append(process.Args, "--cache-limit", fmt.Sprint(CacheLimit(bytes, int(count[Worker]), len(p.Processes)-int(count[Worker]))))
+			process.Args = append(process.Args, "--cache-limit", fmt.Sprint(CacheLimit(bytes, workers, others)))
 		}
 	}
 }

@@ -56,6 +56,9 @@ type Process struct {
 	Data bool
 	// Restart reports whether the process is started again when it ended unasked.
 	Restart bool
+	// Guest runs inside this process, with its own name, arguments, ports and data; nil: none. The process needs its guest, so the
+	// guest is started first and stopped last. Only the fields of the process decide about its environment and its restarts.
+	Guest *Process
 }
 
 // Plan is the processes of one cluster, in the order in which they are started.
@@ -84,6 +87,8 @@ type Options struct {
 	Insecure bool
 	// DataRoot is where the processes find the job's data; empty: where the job says.
 	DataRoot string
+	// Shared makes the server a guest of the worker. The job must have one of each.
+	Shared bool
 }
 
 // scheme of the URLs of etcd.
@@ -92,6 +97,12 @@ func (o Options) scheme() string {
 		return "http"
 	}
 	return "https"
+}
+
+// forGuest returns the options of a guest. The profiles of its host are of the whole process.
+func (o Options) forGuest() Options {
+	o.ProfileDir = ""
+	return o
 }
 
 // ErrOptions is what every error about Options is.
@@ -121,16 +132,31 @@ func New(j *job.Job, o Options) (Plan, error) {
 	if err := j.Validate(); err != nil {
 		return Plan{}, err
 	}
+	if c := j.Spec.Cluster; o.Shared && (c.Workers != 1 || c.PS != 1) {
+		return Plan{}, fmt.Errorf("%w: %d workers and %d servers cannot share a process", ErrOptions, c.Workers, c.PS)
+	}
 	p := Plan{Job: j.Metadata.Name}
 	p.Processes = append(p.Processes, etcd(o), coordinator(o))
-	for i := range j.Spec.Cluster.PS {
-		p.Processes = append(p.Processes, server(i, o))
-	}
-	for i := range j.Spec.Cluster.Workers {
-		p.Processes = append(p.Processes, worker(i, o))
-	}
+	p.Processes = append(p.Processes, trainers(j.Spec.Cluster, o)...)
 	p.shareMemory(o.MemoryBytes)
 	return p, nil
+}
+
+// trainers returns the processes of the servers and the workers.
+func trainers(c job.Cluster, o Options) []Process {
+	if o.Shared {
+		host := worker(0, o)
+		host.Guest = new(server(0, o.forGuest()))
+		return []Process{host}
+	}
+	var all []Process
+	for i := range c.PS {
+		all = append(all, server(i, o))
+	}
+	for i := range c.Workers {
+		all = append(all, worker(i, o))
+	}
+	return all
 }
 
 // The ports that other processes are told of.
@@ -202,8 +228,8 @@ func node(name string, role Role, o Options, ports []Port, args ...string) Proce
 // Ports returns all ports of the plan.
 func (p Plan) Ports() []Port {
 	var all []Port
-	for _, process := range p.Processes {
-		all = append(all, process.Ports...)
+	for _, node := range p.Nodes() {
+		all = append(all, node.Ports...)
 	}
 	return all
 }

@@ -115,7 +115,7 @@ def processes(sh: Shell) -> Iterator[Result]:
     sh(headline.MILLION)
     sh("fathom init train.csv")
     single = 0.0
-    for replicas, flags in (1, ""), (3, " --ps 3"):
+    for replicas, flags in (1, " --ps 1"), (3, " --ps 3"):
         command = headline.ONE_PASS + flags
         total = sh.cpu_seconds(f"{command} --workdir run{replicas}")
         single = single or total

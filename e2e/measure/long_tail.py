@@ -47,14 +47,14 @@ def generate(sh: Shell, records: int, ids: int, numbers: int) -> None:
 
 
 def servers() -> dict[int, int]:
-    """Return the peak of resident memory of each parameter server below this process."""
+    """Return the peak of resident memory of each process with a parameter server below this one."""
     look = Look(time.time())
     look.add(os.getpid())
     peaks = {}
     for pid in look.memory:
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
             peak = re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())
-            if peak and Path(f"/proc/{pid}/cmdline").read_text().split("\0")[1:2] == ["ps"]:
+            if peak and "ps" in Path(f"/proc/{pid}/cmdline").read_text().split("\0"):
                 peaks[pid] = int(peak[1]) << 10
     return peaks
 

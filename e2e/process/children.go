@@ -51,7 +51,7 @@ func (c Child) Flag(name string) string {
 	return ""
 }
 
-// Children lists the live processes of a role that the run started.
+// Children lists the live processes of a role that the run started. Nodes that share a process have the same PID.
 func (r *Run) Children(role string) []Child {
 	r.T.Helper()
 	dirs, err := filepath.Glob("/proc/[0-9]*")
@@ -80,11 +80,25 @@ func (r *Run) Children(role string) []Child {
 			continue // ended meanwhile
 		}
 		args := strings.Split(strings.TrimRight(string(cmdline), "\x00"), "\x00")
-		if len(args) > 1 && args[1] == role {
+		if args = argsOf(role, args); args != nil {
 			found = append(found, Child{PID: pid, Args: args, Stopped: f[0] == "T", process: process})
 		}
 	}
 	return found
+}
+
+// argsOf returns the command line that the node of a role would have in a process of its own, or nil if the process has no such node.
+func argsOf(role string, args []string) []string {
+	host, guest := args, []string(nil)
+	if mark := slices.Index(args, "--"); mark > 0 {
+		host, guest = args[:mark], slices.Concat(args[:1], args[mark+1:])
+	}
+	for _, node := range [][]string{host, guest} {
+		if len(node) > 1 && node[1] == role {
+			return node
+		}
+	}
+	return nil
 }
 
 // stat is what /proc tells of a process from its state on; nothing when it has ended.

@@ -36,6 +36,8 @@ type Options struct {
 	// Credentials loads what secures all connections; nil is plain text.
 	Credentials func(*slog.Logger) (*identity.Source, error)
 	Out, Err    io.Writer
+	// Host runs another node in this process, once this one is ready; nil: there is none.
+	Host func(context.Context) error
 }
 
 // Process is what a component is built with.
@@ -122,11 +124,12 @@ func Run(ctx context.Context, o Options, build func(*Process) (c Component, fact
 		fmt.Fprintf(&ready, " %s=%s", facts[i], facts[i+1])
 	}
 	fmt.Fprintln(o.Out, ready.String()+" metrics="+e.advertised)
-	if err := c.Run(ctx); err != nil && (ctx.Err() == nil || !errors.Is(err, context.Canceled)) {
-		return failed(err)
+	err, hostErr := runWithHost(ctx, c, o.Host)
+	if err != nil {
+		return errors.Join(failed(err), hostErr)
 	}
 	log.Info("stopped")
-	return nil
+	return hostErr
 }
 
 // audit begins the audit trail of the process, on its standard output and in the

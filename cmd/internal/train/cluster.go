@@ -42,7 +42,7 @@ type Cluster interface {
 type localCluster struct {
 	*local.Cluster                  // takes signals for its processes
 	admin          *identity.Source // nil: plain text
-	processes      []string         // names
+	nodes          []string         // names
 	counted        chan struct{}    // closed when all events have been counted
 
 	// mu guards restarted.
@@ -65,7 +65,7 @@ type Options struct {
 // StartLocal starts a job's processes on this machine.
 func StartLocal(ctx context.Context, j *job.Job, dir string, o Options, restarted func(process string, times int)) (Cluster, error) {
 	p, err := plan.New(j, plan.Options{LogLevel: cmp.Or(o.LogLevel, "info"), ProfileDir: o.ProfileDir, Insecure: o.Insecure, DataRoot: o.DataRoot, MemoryBytes: machine.Memory(),
-		MemoryPercent: max(1, serversPercent/j.Spec.Cluster.PS), Threads: max(1, runtime.GOMAXPROCS(0)/j.Spec.Cluster.Workers)})
+		MemoryPercent: max(1, serversPercent/j.Spec.Cluster.PS), Threads: max(1, runtime.GOMAXPROCS(0)/j.Spec.Cluster.Workers), Shared: sharesProcess(dir, j.Spec.Cluster)})
 	if err != nil {
 		return nil, err
 	}
@@ -80,8 +80,8 @@ func StartLocal(ctx context.Context, j *job.Job, dir string, o Options, restarte
 			return nil, err
 		}
 	}
-	for _, process := range p.Processes {
-		l.processes = append(l.processes, process.Name)
+	for _, node := range p.Nodes() {
+		l.nodes = append(l.nodes, node.Name)
 	}
 	go l.count(restarted)
 	return l, nil
@@ -108,7 +108,7 @@ func (l *localCluster) Coordinators() []string { return []string{l.Cluster.Coord
 
 func (l *localCluster) Metrics() profile.Endpoints {
 	addresses := map[string]string{}
-	for _, name := range l.processes {
+	for _, name := range l.nodes {
 		if a, ok := l.Cluster.Address(plan.Port{Process: name, Name: "metrics"}); ok {
 			addresses[name] = a
 		}

@@ -32,6 +32,16 @@ func Followed(dir string) (*job.Job, error) {
 	return j, nil
 }
 
+// FollowerSets returns the settings that size the local cluster of a follower. It has one worker unless the user gives a size, but
+// a cluster that has begun with more keeps them.
+func FollowerSets(dir string, given job.Given) ([]string, error) {
+	was, err := Followed(dir)
+	if err != nil || sized(given) || was != nil && was.Spec.Cluster.Workers != 1 {
+		return nil, err
+	}
+	return []string{"spec.cluster.workers=1"}, nil
+}
+
 // PrepareFollowing makes the working directory of a run that follows files, or takes it into use again:
 // then its cluster keeps its size.
 func PrepareFollowing(j *job.Job, dir string) error {

@@ -98,5 +98,15 @@ func resumeCheckpoint(ctx context.Context, dir string, text []byte, sets []strin
 	if err != nil {
 		return nil, err
 	}
+	given := job.Given{}
+	for _, s := range sets {
+		path, _, _ := strings.Cut(s, "=")
+		given[path] = true
+	}
+	if sized(given) {
+		if err := ChooseSharing(dir, given); err != nil {
+			return nil, err
+		}
+	}
 	return &Resumed{Job: j, Restore: location, From: m}, setAside(dir)
 }

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"os"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/process/shm"
@@ -26,9 +27,12 @@ func EndWithParent() {
 	}()
 }
 
+// inheritMemory gives a host and its guest the same memory, which a process can inherit only once.
+var inheritMemory = sync.OnceValues(shm.Inherit)
+
 // sharedMemory returns the memory that the parent has handed to the processes of its cluster, or nil.
 func sharedMemory(log *slog.Logger) *shm.Memory {
-	memory, err := shm.Inherit()
+	memory, err := inheritMemory()
 	if err != nil {
 		log.Info("rows and gradients go through sockets, because the shared memory cannot be used", "error", err)
 	}

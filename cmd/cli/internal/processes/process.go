@@ -22,6 +22,8 @@ type processFlags struct {
 	auditFile string
 	log       app.LogLevel
 	security  app.SecurityFlags
+	// host is no flag: it runs the node whose guest this one is, and is nil in a process of its own.
+	host func(context.Context) error
 }
 
 func (f *processFlags) add(cmd *cobra.Command, role string) {
@@ -45,7 +47,7 @@ func (f *processFlags) addNamed(cmd *cobra.Command, role, name string) {
 func runProcess(ctx context.Context, a *app.App, role identity.Role, f *processFlags, addresses []string, build func(*process.Process) (process.Component, []string, error)) error {
 	return process.Run(ctx, process.Options{
 		Role: role, Name: f.name, Metrics: f.metrics, AdvertiseMetrics: f.advertised, ProfileDir: f.profile, AuditFile: f.auditFile,
-		LogLevel: f.log.Level, Out: a.Out, Err: a.Err,
+		LogLevel: f.log.Level, Out: a.Out, Err: a.Err, Host: f.host,
 		Credentials: func(log *slog.Logger) (*identity.Source, error) {
 			return f.security.LoadAs(role, f.name, log, append(addresses, f.metrics)...)
 		},

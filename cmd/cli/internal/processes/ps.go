@@ -21,9 +21,14 @@ import (
 // the usual. It holds long bytes of pushes, which cost the collector next to nothing.
 const serverGarbage = 50
 
-func NewPS(a *app.App) *cobra.Command {
+// NewPS returns fathom ps.
+func NewPS(a *app.App) *cobra.Command { return newPS(a, nil) }
+
+// newPS returns the command of a server. If host is not nil, the server is its guest.
+func newPS(a *app.App, host func(context.Context, *ps.Server) error) *cobra.Command {
 	var (
 		f      processFlags
+		server *ps.Server
 		cfg    ps.Config
 		memory memoryLimit
 	)
@@ -36,7 +41,10 @@ func NewPS(a *app.App) *cobra.Command {
 				return err
 			}
 			useHugePages()
-			if os.Getenv("GOGC") == "" {
+			if host != nil { // which sets the collector
+				f.host = func(ctx context.Context) error { return host(ctx, server) }
+				cfg.Guest = true
+			} else if os.Getenv("GOGC") == "" {
 				debug.SetGCPercent(serverGarbage)
 			}
 			return runProcess(cmd.Context(), a, identity.PS, &f, []string{cfg.Listen, cfg.Advertise}, func(p *process.Process) (process.Component, []string, error) {
@@ -46,11 +54,11 @@ func NewPS(a *app.App) *cobra.Command {
 				cfg.MetricsAddress, cfg.RemoteTasks = p.MetricsAddress, (&finish.Exporter{DataRoot: cfg.DataRoot}).RunTask
 				cfg.ReadVectors, cfg.ReadShape = dataset.ReadVectors, readShape
 				cfg.ServerOptions = sharedMemory(p.Log).ServerOptions()
-				s, err := ps.New(cfg)
-				if err != nil {
+				var err error
+				if server, err = ps.New(cfg); err != nil {
 					return nil, nil, err
 				}
-				return s, []string{"listen", s.Addr()}, nil
+				return server, []string{"listen", server.Addr()}, nil
 			})
 		},
 	}

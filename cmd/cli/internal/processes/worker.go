@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/deploy/plan"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/machine"
 	"github.com/fathom-train/fathom/worker"
 	"github.com/fathom-train/fathom/worker/finish"
@@ -26,11 +27,30 @@ func NewWorker(a *app.App, hold func(ctx context.Context, step uint64) error) *c
 		f   processFlags
 		cfg worker.Config
 	)
+	run := func(ctx context.Context, a *app.App, server *ps.Server) error {
+		return runProcess(ctx, a, identity.Worker, &f, nil, func(p *process.Process) (process.Component, []string, error) {
+			if cfg.Threads <= 0 {
+				cfg.Threads = runtime.GOMAXPROCS(0) // knows of a container's limit
+			}
+			cfg.Node, cfg.Logger, cfg.Registerer, cfg.Tracer = f.name, p.Log, p.Registry, p.Tracer
+			cfg.Identity, cfg.Hold = p.Identity, hold
+			cfg.MetricsAddress, cfg.RemoteTasks = p.MetricsAddress, (&finish.Exporter{DataRoot: cfg.DataRoot}).RunTask
+			if warning := app.SlowCPU(); warning != "" {
+				p.Log.Warn(warning)
+			}
+			cfg.DialOptions = sharedMemory(p.Log).DialOptions()
+			w, err := worker.New(cfg)
+			if err != nil {
+				return nil, nil, err
+			}
+			return untilDone{w, os.Getenv(completionIndexEnv) != ""}, []string{"cpu", kernel.Path()}, nil
+		})
+	}
 	cmd := &cobra.Command{
 		Use:   "worker",
 		Short: "Run a worker, which reads data and computes gradients",
-		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args:  guestOnly("ps"),
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := app.CheckCPU(); err != nil {
 				return err
 			}
@@ -40,23 +60,12 @@ func NewWorker(a *app.App, hold func(ctx context.Context, step uint64) error) *c
 				debug.SetMemoryLimit(int64(memory / 10 * 9))
 				cfg.CacheBytesMax = cmp.Or(cfg.CacheBytesMax, int64(plan.CacheLimit(memory, 1, 0)))
 			}
-			return runProcess(cmd.Context(), a, identity.Worker, &f, nil, func(p *process.Process) (process.Component, []string, error) {
-				if cfg.Threads <= 0 {
-					cfg.Threads = runtime.GOMAXPROCS(0) // knows of a container's limit
-				}
-				cfg.Node, cfg.Logger, cfg.Registerer, cfg.Tracer = f.name, p.Log, p.Registry, p.Tracer
-				cfg.Identity, cfg.Hold = p.Identity, hold
-				cfg.MetricsAddress, cfg.RemoteTasks = p.MetricsAddress, (&finish.Exporter{DataRoot: cfg.DataRoot}).RunTask
-				if warning := app.SlowCPU(); warning != "" {
-					p.Log.Warn(warning)
-				}
-				cfg.DialOptions = sharedMemory(p.Log).DialOptions()
-				w, err := worker.New(cfg)
-				if err != nil {
-					return nil, nil, err
-				}
-				return untilDone{w, os.Getenv(completionIndexEnv) != ""}, []string{"cpu", kernel.Path()}, nil
-			})
+			if len(args) == 0 {
+				return run(cmd.Context(), a, nil)
+			}
+			forServer, forWorker := divideOutput(a)
+			host := func(ctx context.Context, server *ps.Server) error { return run(ctx, forWorker, server) }
+			return runGuest(cmd.Context(), newPS(forServer, host), args)
 		},
 	}
 	f.add(cmd, "worker")
