@@ -65,16 +65,37 @@ func (s *Server) use() (held, copied uint64) {
 // withCopies is what new rows of so many bytes add to the sum of use.
 func withCopies(bytes uint64) uint64 { return bytes + 2*bytes/table.AsidePart }
 
-// admit refuses a push whose new rows do not fit into the memory.
+// admit is admitGrowth for the commands of a push.
 func (s *Server) admit(h *hostedGroup, shard uint32, chunks [][]byte) error {
+	bytes := 0
+	for _, c := range chunks {
+		bytes += len(c)
+	}
+	return s.admitGrowth(shard, bytes, func() (grows uint64, err error) {
+		p := wire.Push{Compact: true}
+		for _, c := range chunks {
+			if err := wire.ParsePush(c, &p); err != nil {
+				return 0, err
+			}
+			grows += h.growth(&p)
+		}
+		return grows, nil
+	})
+}
+
+// growth returns the bytes of the rows that a push would add to the group's state.
+func (h *hostedGroup) growth(p *wire.Push) (bytes uint64) {
+	h.inspect(func(state *fsm.State) { bytes = state.Growth(p) })
+	return bytes
+}
+
+// admitGrowth refuses a push whose new rows do not fit into the memory. It calls growth only if the size of the push leaves a doubt.
+func (s *Server) admitGrowth(shard uint32, bytes int, growth func() (uint64, error)) error {
 	m := &s.memory
 	if m.limit == 0 {
 		return nil
 	}
-	var most uint64
-	for _, c := range chunks {
-		most += stateShare * uint64(len(c))
-	}
+	most := stateShare * uint64(bytes)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if time.Since(m.counted) < memoryLook && m.used+withCopies(m.since+most) <= m.limit {
@@ -93,13 +114,9 @@ func (s *Server) admit(h *hostedGroup, shard uint32, chunks [][]byte) error {
 	if m.used+withCopies(most) <= m.limit {
 		return nil
 	}
-	var grows uint64
-	p := wire.Push{Compact: true}
-	for _, c := range chunks {
-		if err := wire.ParsePush(c, &p); err != nil {
-			return err
-		}
-		h.inspect(func(state *fsm.State) { grows += state.Growth(&p) })
+	grows, err := growth()
+	if err != nil {
+		return err
 	}
 	if grows == 0 || m.used+withCopies(grows) <= m.limit {
 		return nil

@@ -21,11 +21,7 @@ type relayService struct {
 
 // led returns the group of a request, and an error unless this server leads it.
 func (v *relayService) led(req *proto.RelayRequest) (*hostedGroup, error) {
-	h, err := v.shards.find(groupKey{req.GetRun(), req.GetShard()})
-	if err != nil {
-		return nil, err
-	}
-	g, err := h.replica()
+	h, g, err := v.shards.server.replicaOf(groupKey{req.GetRun(), req.GetShard()})
 	if err != nil {
 		return h, err
 	}

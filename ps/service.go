@@ -59,10 +59,7 @@ func giveBack(in *proto.Frame) {
 }
 
 func (v *service) pull(ctx context.Context, h *hostedGroup, g *replica.Group, req *wire.PullRequest) (body []byte, err error) {
-	ctx, cancel := context.WithTimeout(ctx, v.server.cfg.PullWait)
-	defer cancel()
-	h.served.Store(true)
-	err = g.Read(ctx, req.Version, func(state *fsm.State) error {
+	err = v.server.read(ctx, h, g, req.Version, func(ctx context.Context, state *fsm.State) error {
 		n, err := state.Floats(req)
 		if err != nil {
 			return err
@@ -85,6 +82,14 @@ func (v *service) pull(ctx context.Context, h *hostedGroup, g *replica.Group, re
 	return body, err
 }
 
+// read calls f when a replica has reached a version, and gives up after Config.PullWait.
+func (s *Server) read(ctx context.Context, h *hostedGroup, g *replica.Group, version uint64, f func(context.Context, *fsm.State) error) error {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.PullWait)
+	defer cancel()
+	h.served.Store(true)
+	return g.Read(ctx, version, func(state *fsm.State) error { return f(ctx, state) })
+}
+
 // Push replicates the gradients of one lane, or the sum of several, and answers when
 // they are applied.
 func (v *service) Push(ctx context.Context, in *proto.Frame) (*proto.Frame, error) {
@@ -101,7 +106,7 @@ func (v *service) Push(ctx context.Context, in *proto.Frame) (*proto.Frame, erro
 			return nil, refuse(proto.Reason_REASON_OVERLOADED, "pushes of %d bytes wait for their commit: send it again", limit)
 		}
 		defer v.server.pushBytes.Release(size)
-		duplicate, err := v.push(ctx, h, g, header, chunks)
+		duplicate, err := v.server.push(ctx, h, g, header, chunks)
 		if err != nil {
 			return nil, err
 		}
@@ -111,14 +116,12 @@ func (v *service) Push(ctx context.Context, in *proto.Frame) (*proto.Frame, erro
 	})
 }
 
-func (v *service) push(ctx context.Context, h *hostedGroup, g *replica.Group, header wire.PushHeader, chunks [][]byte) (duplicate bool, err error) {
+func (s *Server) push(ctx context.Context, h *hostedGroup, g *replica.Group, header wire.PushHeader, chunks [][]byte) (duplicate bool, err error) {
 	id, inParts, err := check(header, chunks)
 	if err != nil {
 		return false, err
 	}
-	defer func(start time.Time) {
-		v.server.cfg.Tracer.Part(id.Run, id.Step, "add up and replicate", "shard", int(header.Shard), start)
-	}(time.Now())
+	defer s.tracePush(id, header.Shard, time.Now())
 	var version uint64
 	var configured bool
 	g.Inspect(func(state *fsm.State) { version, configured = state.Version() })
@@ -126,17 +129,17 @@ func (v *service) push(ctx context.Context, h *hostedGroup, g *replica.Group, he
 		// Applied here means committed: the copy need not go through the log.
 		return true, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, v.server.cfg.PushWait)
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.PushWait)
 	defer cancel()
 	together := false // else Propose refuses where another one leads, which judges by its own memory
 	if _, leads := g.Leader(); leads {
 		if !configured {
 			return false, refuse(proto.Reason_REASON_NOT_READY, "shard %d is not configured yet", header.Shard)
 		}
-		if err := v.server.disk.admit(v.server.cfg.Node); err != nil {
+		if err := s.disk.admit(s.cfg.Node); err != nil {
 			return false, err
 		}
-		if err := v.server.admit(h, header.Shard, chunks); err != nil {
+		if err := s.admit(h, header.Shard, chunks); err != nil {
 			return false, err
 		}
 		if inParts {
@@ -170,6 +173,10 @@ func (v *service) push(ctx context.Context, h *hostedGroup, g *replica.Group, he
 		return false, refuse(proto.Reason_REASON_NOT_READY, "another attempt at step %d lane %d came between: send it again", id.Step, id.Lane)
 	}
 	return duplicate, nil
+}
+
+func (s *Server) tracePush(id wire.PushID, shard uint32, start time.Time) {
+	s.cfg.Tracer.Part(id.Run, id.Step, "add up and replicate", "shard", int(shard), start)
 }
 
 // check keeps out of the log what is damaged, neither push nor totals, or of
@@ -233,11 +240,7 @@ func (v *service) ShardStatus(_ context.Context, req *proto.ShardStatusRequest) 
 
 // fromReplica answers a request from this server's replica of a shard.
 func fromReplica[A any](v *service, key groupKey, read func(*hostedGroup, *replica.Group) (*A, error)) (answer *A, err error) {
-	h, err := v.find(key)
-	if err != nil {
-		return nil, v.server.statusOf(nil, err)
-	}
-	g, err := h.replica()
+	h, g, err := v.server.replicaOf(key)
 	if err == nil {
 		answer, err = read(h, g)
 	}
@@ -247,10 +250,12 @@ func fromReplica[A any](v *service, key groupKey, read func(*hostedGroup, *repli
 	return answer, nil
 }
 
-func (v *service) find(key groupKey) (*hostedGroup, error) {
-	if h := v.server.lookup(key); h != nil {
-		return h, nil
+// replicaOf returns this server's replica of a shard. With an error, the hosted group is nil unless the shard is hosted here.
+func (s *Server) replicaOf(key groupKey) (*hostedGroup, *replica.Group, error) {
+	h := s.lookup(key)
+	if h == nil {
+		return nil, nil, refuse(proto.Reason_REASON_WRONG_SHARD, "shard %d of run %016x is not hosted by %s", key.shard, key.run, s.cfg.Node)
 	}
-	return nil, refuse(proto.Reason_REASON_WRONG_SHARD, "shard %d of run %016x is not hosted by %s",
-		key.shard, key.run, v.server.cfg.Node)
+	g, err := h.replica()
+	return h, g, err
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps"
 	shards "github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/tracing"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -47,8 +48,10 @@ type Config struct {
 	// Identity secures all connections; nil: plain text, for tests and loopback.
 	Identity    *identity.Source
 	DialOptions []grpc.DialOption // added to those of every connection
-	Logger      *slog.Logger
-	Registerer  prometheus.Registerer
+	// Server is the parameter server in this process, or nil.
+	Server     *ps.Server
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
 	// Tracer reports how long the parts of some steps take; nil: nobody wants to know.
 	Tracer *tracing.Tracer
 	// RemoteTasks exports models and runs the publishing gate for the coordinator; nil: the worker does neither.

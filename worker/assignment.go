@@ -42,6 +42,9 @@ func (a *Agent) start(ctx context.Context, order *proto.WorkerOrder, data *openD
 	ctx, cancel := context.WithCancel(ctx)
 	s := &assignment{agent: a, order: order, cancel: cancel, done: make(chan struct{}), data: data,
 		ps: client.Dial(order.GetJob(), order.GetRun(), a.cfg.dialOptions(identity.PS)...)}
+	if a.cfg.Server != nil {
+		s.ps.UseServer(a.cfg.Server)
+	}
 	s.ps.SetRoutes(client.RoutesOf(order.GetRoutes()))
 	a.mu.Lock()
 	a.servers = s.ps

@@ -122,6 +122,7 @@ type transport interface {
 type Client struct {
 	run       uint64
 	transport transport
+	server    Server // may be nil
 	attempts  attempts
 	// patience is the time.Duration for which Relays wait for weights, or 0 before the first step. It is kept here because a
 	// worker gets new Relays whenever its lanes change, which is when weights are most often missing.
@@ -181,7 +182,7 @@ func (c *Client) pull(ctx context.Context, version uint64, rows []Rows, dense []
 	g, ctx := errgroup.WithContext(ctx)
 	for i := range routes {
 		g.Go(func() error {
-			return c.pullShard(ctx, i, c.cutPull(i, routes[i], version, rows, bounds, dense), bf16)
+			return c.pullShard(ctx, i, routes[i], c.cutPull(i, routes[i], version, rows, bounds, dense), bf16)
 		})
 	}
 	return g.Wait()
@@ -226,7 +227,12 @@ func (c *Client) pushShard(ctx context.Context, i int, route Route, id wire.Push
 			push.Dense(d, grads.Dense[d])
 		}
 	}
-	parts := push.Bodies(wire.PushHeader{Run: c.run, Shard: uint32(route.Shard)}, pushPart)
+	header := wire.PushHeader{Run: c.run, Shard: uint32(route.Shard)}
+	if c.direct(route) && c.server.Push(ctx, header, push) == nil {
+		c.pushes.Put(push)
+		return nil
+	}
+	parts := push.Bodies(header, pushPart)
 	kept, err := c.transport.push(ctx, i, parts, id.Attempt != 0)
 	if err != nil {
 		return fmt.Errorf("push step %d lane %d to shard %d: %w", id.Step, id.Lane, route.Shard, err)

@@ -73,9 +73,12 @@ func (c *Client) cutPull(i int, route Route, version uint64, rows []Rows, bounds
 	return all
 }
 
-func (c *Client) pullShard(ctx context.Context, i int, reads []*read, bf16 bool) error {
+func (c *Client) pullShard(ctx context.Context, i int, route Route, reads []*read, bf16 bool) error {
 	for _, r := range reads {
 		r.req.BF16 = bf16
+		if c.direct(route) && c.server.Pull(ctx, &r.req, r.to) == nil {
+			continue
+		}
 		if err := c.read(ctx, i, r); err != nil {
 			return fmt.Errorf("pull shard %d at version %d: %w", r.req.Shard, r.req.Version, err)
 		}

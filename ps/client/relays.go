@@ -176,7 +176,7 @@ func (c *Client) pullDense(ctx context.Context, version uint64, dense [][]float3
 	g, ctx := errgroup.WithContext(ctx)
 	for i, route := range c.current() {
 		if reads := c.cutPull(i, route, version, nil, nil, dense); reads[0].floats > 0 {
-			g.Go(func() error { return c.pullShard(ctx, i, reads, true) })
+			g.Go(func() error { return c.pullShard(ctx, i, route, reads, true) })
 		}
 	}
 	return g.Wait()

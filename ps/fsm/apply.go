@@ -34,6 +34,24 @@ func (s *State) Apply(index uint64, cmd []byte) Result {
 	return s.invalid(index, err)
 }
 
+// ApplyStep applies the sum of all lanes of the next step straight from the caller's arrays, and keeps no reference to them. It
+// changes nothing and returns false for any other push, which Apply must then get as commands. It counts as a call of Apply.
+func (s *State) ApplyStep(p *wire.Push) bool {
+	m := s.model
+	if m == nil || m.schema.Async || len(m.rounds) > 0 {
+		return false
+	}
+	if p.ID.Step != m.version+1 || 1+int(p.ID.More) != m.schema.Lanes || p.Chunks != 1 || m.openSteps[0].chunks > 0 {
+		return false
+	}
+	c := s.newChunk(nil)
+	c.push.ID = p.ID
+	c.push.Chunk, c.push.Chunks = 0, 1
+	c.push.Rows = append(c.push.Rows[:0], p.Rows...)
+	c.push.Dense = append(c.push.Dense[:0], p.Dense...)
+	return s.push(s.applied, c).Status == Accepted
+}
+
 // answer ends a command that changes nothing but the index.
 func (s *State) answer(index uint64, r Result) Result {
 	s.mu.Lock()

@@ -68,6 +68,45 @@ func (s *State) Lookup(version uint64, req *wire.PullRequest, dst []float32) err
 	if n != len(dst) {
 		return fmt.Errorf("read of %d floats into %d", n, len(dst))
 	}
+	var parts [][]float32
+	for _, size := range m.sizes(req) {
+		parts = append(parts, dst[:size])
+		dst = dst[size:]
+	}
+	return m.lookupAt(version, req, parts)
+}
+
+// LookupInto is Lookup at the request's version, with a destination of its own for each table and each dense tensor.
+func (s *State) LookupInto(req *wire.PullRequest, to [][]float32) error {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	m, err := s.ofRun(req.Run)
+	if err != nil {
+		return err
+	}
+	if _, err := m.floats(req); err != nil {
+		return err
+	}
+	if sizes := m.sizes(req); !slices.EqualFunc(sizes, to, func(size int, dst []float32) bool { return size == len(dst) }) {
+		return fmt.Errorf("read of %v floats into destinations of other sizes", sizes)
+	}
+	return m.lookupAt(req.Version, req, to)
+}
+
+// sizes returns the floats of each table and each dense tensor of a request that floats has accepted.
+func (m *model) sizes(req *wire.PullRequest) []int {
+	sizes := make([]int, 0, len(req.Tables)+len(req.Dense))
+	for _, t := range req.Tables {
+		sizes = append(sizes, len(t.Keys)*m.tables[m.tableIndex(t.Table)].width)
+	}
+	for _, id := range req.Dense {
+		sizes = append(sizes, m.dense[m.tensorIndex(id)].schema.floats(req.BF16))
+	}
+	return sizes
+}
+
+// lookupAt finds the images that restore a version, and reads.
+func (m *model) lookupAt(version uint64, req *wire.PullRequest, to [][]float32) error {
 	if version > m.version {
 		return fmt.Errorf("%w: version %d, the shard is at %d", ErrNotReached, version, m.version)
 	}
@@ -78,34 +117,26 @@ func (s *State) Lookup(version uint64, req *wire.PullRequest, dst []float32) err
 		if behind > uint64(1+2*m.schema.PipelineDepth) {
 			return fmt.Errorf("%w: version %d, the shard is at %d", ErrVersionGone, version, m.version)
 		}
-		m.lookup(m.version, nil, req, dst)
+		m.lookup(m.version, nil, req, to)
 		return nil
 	}
 	if behind > uint64(len(m.images)) {
 		return fmt.Errorf("%w: version %d, the shard is at %d and keeps %d before it", ErrVersionGone, version, m.version, len(m.images))
 	}
-	m.lookup(version, m.images[len(m.images)-int(behind):], req, dst)
+	m.lookup(version, m.images[len(m.images)-int(behind):], req, to)
 	return nil
 }
 
 // lookup reads the current weights and lays the images over them, newest
 // first, so that the one next to the version asked for is on top.
-func (m *model) lookup(version uint64, images []*image, req *wire.PullRequest, dst []float32) {
-	var parts [][]float32 // of the tables, if threads read them
-	threads := threadsFor(len(req.Tables), len(dst))
-	for at, r := range req.Tables {
-		n := len(r.Keys) * m.tables[m.tableIndex(r.Table)].width
-		if threads == 1 {
-			m.lookupRows(version, images, req, at, dst[:n])
-		} else {
-			parts = append(parts, dst[:n])
-		}
-		dst = dst[n:]
+func (m *model) lookup(version uint64, images []*image, req *wire.PullRequest, to [][]float32) {
+	rows, dense := to[:len(req.Tables)], to[len(req.Tables):]
+	floats := 0
+	for _, dst := range rows {
+		floats += len(dst)
 	}
-	if threads > 1 {
-		parallel.For(len(parts), threads, func(_, at int) { m.lookupRows(version, images, req, at, parts[at]) })
-	}
-	for _, id := range req.Dense {
+	parallel.For(len(rows), threadsFor(len(rows), floats), func(_, at int) { m.lookupRows(version, images, req, at, rows[at]) })
+	for at, id := range req.Dense {
 		i := m.tensorIndex(id)
 		from := m.dense[i].weights()
 		for _, image := range slices.Backward(images) {
@@ -114,9 +145,9 @@ func (m *model) lookup(version uint64, images []*image, req *wire.PullRequest, d
 			}
 		}
 		if req.BF16 && m.dense[i].schema.BF16 {
-			dst = dst[len(kernel.PackBF16(dst, from)):]
+			kernel.PackBF16(dense[at], from)
 		} else {
-			dst = dst[copy(dst, from):]
+			copy(dense[at], from)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 // chunk is one accepted command of an open step; push refers to it.
 type chunk struct {
-	cmd    []byte // never changed
+	cmd    []byte // never changed; nil in ApplyStep
 	push   wire.Push
 	viewed bool // a View may have cmd
 }

@@ -168,7 +168,7 @@ func (s *State) OnDone(f func(cmd []byte)) { s.onDone = f }
 func (s *State) release(c *chunk) {
 	cmd, viewed := c.cmd, c.viewed
 	s.recycle(c)
-	if s.onDone != nil && !viewed {
+	if s.onDone != nil && cmd != nil && !viewed {
 		s.onDone(cmd)
 	}
 }

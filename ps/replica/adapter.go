@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/fathom-train/fathom/ps/fsm"
+	"github.com/fathom-train/fathom/ps/wire"
 )
 
 // adapter is raft's view of the state machine. Raft calls Apply, ApplyBatch,
@@ -128,6 +129,19 @@ func (a *adapter) applyUnlogged(cmds [][]byte) []fsm.Result {
 	}
 	a.metrics.ApplySeconds.Add(time.Since(start).Seconds())
 	return results
+}
+
+// applyStep is fsm.State.ApplyStep for a push whose commands would have the given number of bytes.
+func (a *adapter) applyStep(p *wire.Push, bytes int) bool {
+	start := time.Now()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.state.ApplyStep(p) {
+		return false
+	}
+	a.metrics.applied(fsm.Result{Status: fsm.Accepted}, bytes)
+	a.metrics.ApplySeconds.Add(time.Since(start).Seconds())
+	return true
 }
 
 // Snapshot freezes the state; applies go on while it is written.

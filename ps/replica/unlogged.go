@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/ps/fsm"
+	"github.com/fathom-train/fathom/ps/wire"
 )
 
 // A sole replica whose workers can compute lost steps again (Config.Recomputes) applies their pushes without a log, and
@@ -33,23 +35,48 @@ const saveBeats, saveRest = 40, 10
 
 // skipLog applies the commands if they need no log. Otherwise it returns nil, once the state is on disk. The caller has the turn.
 func (g *Group) skipLog(cmds [][]byte) ([]fsm.Result, error) {
+	bytes := 0
+	for _, cmd := range cmds {
+		bytes += len(cmd)
+	}
+	var results []fsm.Result
+	err := g.withoutLog(bytes, func() { results = g.adapter.applyUnlogged(cmds) })
+	return results, err
+}
+
+// ApplyStep is fsm.State.ApplyStep for a step that needs no log, and would have the given number of bytes there. If it returns
+// false, the push must be proposed.
+func (g *Group) ApplyStep(ctx context.Context, p *wire.Push, bytes int) (applied bool, err error) {
+	if err := cmp.Or(g.Err(), g.refuseFollower()); err != nil {
+		return false, err
+	}
+	if err := g.unlogged.turn.Acquire(ctx, 1); err != nil {
+		return false, err
+	}
+	defer g.unlogged.turn.Release(1)
+	err = g.withoutLog(bytes, func() { applied = g.adapter.applyStep(p, bytes) })
+	return applied, err
+}
+
+// withoutLog calls apply if a push of the given number of bytes needs no log. Otherwise it returns once the state is on disk.
+// The caller has the turn.
+func (g *Group) withoutLog(bytes int, apply func()) error {
 	u := &g.unlogged
-	if !u.on.Load() && g.worthSkipping(cmds) {
+	if !u.on.Load() && g.worthSkipping(bytes) {
 		if err := g.barrier(); err != nil {
-			return nil, err
+			return err
 		}
 		if err := g.setTrailing(0); err != nil {
-			return nil, err
+			return err
 		}
 		u.on.Store(true)
 	}
 	if !u.on.Load() || g.spareSteps() == 0 {
-		return nil, g.resumeLog()
+		return g.resumeLog()
 	}
-	var results []fsm.Result
-	g.Inspect(func(*fsm.State) { results = g.adapter.applyUnlogged(cmds) })
+	g.Inspect(func(*fsm.State) { apply() })
 	u.unsaved.Store(true)
-	return results, g.Err()
+	return g.Err()
 }
 
 // spareSteps is how many more steps may go without a log. The last ones have it, so that nobody sees the version
@@ -75,11 +102,8 @@ func (g *Group) sole() bool { return len(g.raft.GetConfiguration().Configuration
 
 // worthSkipping reports whether the log of the spare steps would cost more than the snapshot at their end.
 // For a small file on top of a large model, it would not.
-func (g *Group) worthSkipping(cmds [][]byte) bool {
-	steps, bytes := g.spareSteps(), 0
-	for _, cmd := range cmds {
-		bytes += len(cmd)
-	}
+func (g *Group) worthSkipping(bytes int) bool {
+	steps := g.spareSteps()
 	return steps > 0 && float64(steps)*float64(bytes) > float64(g.grown()+min(g.cfg.SnapshotBytes, snapshotLeast)/8)
 }
 

@@ -64,22 +64,34 @@ func (b *PushBuilder) DenseBF16(id uint16, words []float32) {
 // bytes. The bytes depend only on the id and the gradients, not on the order
 // of the calls. They are valid until Reset or the next call of Chunks or Body.
 func (b *PushBuilder) Chunks() [][]byte {
-	slices.SortFunc(b.rows, func(x, y RowSection) int { return cmp.Compare(x.Table, y.Table) })
-	slices.SortFunc(b.dense, func(x, y DenseSection) int { return cmp.Compare(x.ID, y.ID) })
-	b.start(b.bound())
-	for i, s := range b.rows {
-		if i > 0 && b.rows[i-1].Table == s.Table {
-			panic(fmt.Sprintf("ps/wire: BUG: table %d twice in one push", s.Table))
-		}
+	p := b.Unencoded()
+	b.start(b.Bound())
+	for _, s := range p.Rows {
 		b.addRows(s)
 	}
-	for i, s := range b.dense {
-		if i > 0 && b.dense[i-1].ID == s.ID {
-			panic(fmt.Sprintf("ps/wire: BUG: dense tensor %d twice in one push", s.ID))
-		}
+	for _, s := range p.Dense {
 		b.addDense(s)
 	}
 	return b.finish()
+}
+
+// Unencoded returns the push as a single chunk of any size, whose sections are the slices that the builder was given.
+func (b *PushBuilder) Unencoded() Push {
+	slices.SortFunc(b.rows, func(x, y RowSection) int { return cmp.Compare(x.Table, y.Table) })
+	slices.SortFunc(b.dense, func(x, y DenseSection) int { return cmp.Compare(x.ID, y.ID) })
+	for i := 1; i < len(b.rows); i++ {
+		if b.rows[i-1].Table == b.rows[i].Table {
+			panic(fmt.Sprintf("ps/wire: BUG: table %d twice in one push", b.rows[i].Table))
+		}
+	}
+	for i := 1; i < len(b.dense); i++ {
+		if b.dense[i-1].ID == b.dense[i].ID {
+			panic(fmt.Sprintf("ps/wire: BUG: dense tensor %d twice in one push", b.dense[i].ID))
+		}
+	}
+	b.rows = slices.DeleteFunc(b.rows, func(s RowSection) bool { return len(s.Keys) == 0 })
+	b.dense = slices.DeleteFunc(b.dense, func(s DenseSection) bool { return len(s.Values) == 0 })
+	return Push{ID: b.id, Chunks: 1, Rows: b.rows, Dense: b.dense}
 }
 
 // start begins a body of so many bytes, in the memory of the last one if that is enough.
@@ -130,7 +142,8 @@ func (b *PushBuilder) Bodies(h PushHeader, most int) [][]byte {
 // Leave gives the memory of the last body and its chunks away: they stay valid.
 func (b *PushBuilder) Leave() { b.buf = nil }
 
-func (b *PushBuilder) bound() int {
+// Bound returns a little more bytes than the encoded push has.
+func (b *PushBuilder) Bound() int {
 	n := 0
 	for _, s := range b.rows {
 		n += len(s.Keys) * rowSize(s.Width)

@@ -3,7 +3,7 @@ package wire
 // Rounded returns the command of a parsed chunk, with the gradients of some tables in bfloat16.
 func (p *Push) Rounded(rounds func(table uint16) bool) []byte {
 	b := PushBuilder{id: p.ID, rows: p.Rows, dense: p.Dense}
-	b.buf = make([]byte, 0, b.bound())
+	b.buf = make([]byte, 0, b.Bound())
 	b.header(int(p.Chunk))
 	for _, s := range p.Rows {
 		b.appendRows(s, rounds(s.Table))
