@@ -17,7 +17,13 @@ type checksum struct {
 	hashing         sync.WaitGroup
 }
 
-func newChecksum() *checksum { return &checksum{hash: sha256.New()} }
+// checksumPieces has the buffers of finished checksums. A short job writes a checkpoint every few milliseconds.
+var checksumPieces = sync.Pool{New: func() any { return new([checksumPiece]byte) }}
+
+func newChecksum() *checksum {
+	piece := func() []byte { return checksumPieces.Get().(*[checksumPiece]byte)[:0] }
+	return &checksum{hash: sha256.New(), filling: piece(), hashed: piece()}
+}
 
 // Write implements io.Writer, and never fails.
 func (c *checksum) Write(p []byte) (int, error) {
@@ -38,9 +44,13 @@ func (c *checksum) handOver() {
 	c.hashing.Go(func() { c.hash.Write(c.hashed) })
 }
 
-// sum returns the checksum of all that was written.
+// sum returns the checksum of all that was written, and ends the checksum's use.
 func (c *checksum) sum() []byte {
 	c.handOver()
 	c.hashing.Wait()
+	for _, piece := range [][]byte{c.filling, c.hashed} {
+		checksumPieces.Put((*[checksumPiece]byte)(piece[:checksumPiece]))
+	}
+	c.filling, c.hashed = nil, nil
 	return c.hash.Sum(nil)
 }

@@ -30,7 +30,7 @@ type Stream struct {
 
 // NewStream begins to write to a file. Who gives up before Sync just closes the file.
 func NewStream(f *os.File) *Stream {
-	s := &Stream{file: f, done: make(chan error, 1)}
+	s := &Stream{file: f, piece: takePiece(), done: make(chan error, 1)}
 	s.done <- nil
 	return s
 }
@@ -54,6 +54,11 @@ func (s *Stream) Flush() error {
 		}
 	}
 	_, err := s.file.Write(s.piece)
+	givePiece(s.piece)
+	if s.other != nil {
+		givePiece(s.other)
+	}
+	s.piece, s.other = nil, nil
 	return err
 }
 
@@ -70,7 +75,7 @@ func (s *Stream) Write(b []byte) (n int, err error) {
 			return n, err
 		}
 		if s.other == nil { // the first piece: small files get none of this
-			s.piece, s.other, s.direct = append(aligned(), s.piece...), aligned(), setDirect(s.file, true) == nil
+			s.other, s.direct = takePiece(), setDirect(s.file, true) == nil
 		}
 		s.piece, s.other = s.other[:0], s.piece
 		go func(piece []byte) { s.done <- writePiece(s.file, piece) }(s.other)
@@ -88,9 +93,17 @@ func writePiece(f *os.File, piece []byte) error {
 	return err
 }
 
-// aligned returns room for a piece.
-func aligned() []byte {
+// pieces has the memory of finished streams. A short job writes a checkpoint every few milliseconds.
+var pieces = sync.Pool{New: func() any { return aligned() }}
+
+// takePiece returns empty room for a piece.
+func takePiece() []byte { return pieces.Get().(*[streamPiece]byte)[:0] }
+
+func givePiece(piece []byte) { pieces.Put((*[streamPiece]byte)(piece[:streamPiece])) }
+
+// aligned returns new room for a piece.
+func aligned() *[streamPiece]byte {
 	b := make([]byte, streamPiece+streamBlock)
 	skip := -uintptr(unsafe.Pointer(unsafe.SliceData(b))) % streamBlock
-	return b[skip : skip : skip+streamPiece]
+	return (*[streamPiece]byte)(b[skip:])
 }
