@@ -76,6 +76,8 @@ type Agent struct {
 	metrics     *trainer.Metrics
 	incarnation uint64
 	orders      chan *proto.NodeOrder // newest order only
+	// ordered belongs to the task under way.
+	ordered orderedJob
 	// folders had the data that were opened last. They belong to the task under way.
 	folders []string
 	// snapshot is that of the job in the report, or nil. Only the first orders have it. It changes between tasks.

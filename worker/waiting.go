@@ -11,7 +11,6 @@ import (
 
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/ctxtime"
-	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
@@ -24,7 +23,7 @@ func (s *assignment) persist(ctx context.Context) error {
 	if s.order.GetTask() == proto.Task_TASK_IDLE {
 		return nil
 	}
-	spec, err := job.FromJSON(s.order.GetSpec())
+	spec, err := s.agent.ordered.parse(s.order.GetSpec())
 	if err != nil {
 		return fmt.Errorf("read the ordered job: %w", err)
 	}
