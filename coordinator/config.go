@@ -28,6 +28,8 @@ type Config struct {
 	// MetricsAddress is where this process serves its metrics and its log.
 	MetricsAddress string
 	Etcd           []string // client URLs of the store
+	// OwnEtcd is the server at Etcd if it runs in this process, and else nil.
+	OwnEtcd *store.Embedded
 	// Store is used instead of Etcd, in tests; the service does not close it.
 	Store   store.Store
 	Cluster string // prefix of all keys in the store; default "fathom"

@@ -124,7 +124,7 @@ func New(cfg Config) (*Service, error) {
 		return nil, errors.Join(err, s.listener.Close())
 	}
 	if s.store == nil {
-		if s.store, err = store.OpenEtcd(cfg.Etcd, cfg.etcdCredentials()); err != nil {
+		if s.store, err = store.OpenEtcd(cfg.Etcd, cfg.etcdCredentials(), cfg.OwnEtcd); err != nil {
 			s.listener.Close()
 			return nil, err
 		}

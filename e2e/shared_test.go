@@ -39,7 +39,7 @@ func TestASharedProcessTrainsTheModelOfSeparateOnes(t *testing.T) {
 		}
 	}
 
-	t.Run("killed twice", func(t *testing.T) {
+	t.Run("killed", func(t *testing.T) {
 		t.Parallel()
 		r := start(t, nil, run...)
 		for _, step := range []uint64{15, 55} { // before and after the first validation
@@ -49,8 +49,13 @@ func TestASharedProcessTrainsTheModelOfSeparateOnes(t *testing.T) {
 			}
 			r.Signal(syscall.SIGKILL, r.Child("worker"))
 		}
+		r.HeldPast(65, limit)
+		if r.Child("etcd").PID != r.Child("coordinator").PID {
+			t.Fatal("the coordinator and etcd are two processes")
+		}
+		r.Signal(syscall.SIGKILL, r.Child("coordinator"))
 		same(t, r)
-		for node, other := range map[string]string{"worker-0": "ps-0", "ps-0": "worker-0"} {
+		for node, other := range map[string]string{"worker-0": "ps-0", "ps-0": "worker-0", "coordinator": "etcd", "etcd": "coordinator"} {
 			if log := r.LogOf(node); !strings.Contains(log, "msg=stopped node="+node) || strings.Contains(log, "node="+other) {
 				t.Errorf("the log of %s is not its own:\n%s", node, log)
 			}

@@ -33,13 +33,13 @@ func authority(t *testing.T) (server, client string) {
 }
 
 // leadEtcd leads with a client's credentials, whatever refuses it meanwhile.
-func leadEtcd(t *testing.T, url, client string) (store.Store, store.Leadership) {
+func leadEtcd(t *testing.T, url, client string, own *store.Embedded) (store.Store, store.Leadership) {
 	t.Helper()
 	secure, err := identity.ExternalDialer(client)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := store.OpenEtcd([]string{url}, secure)
+	s, err := store.OpenEtcd([]string{url}, secure, own)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestReplacedAuthorityIsTakenUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer e.Close()
-	_, before := leadEtcd(t, e.ClientURL(), client)
+	direct, before := leadEtcd(t, e.ClientURL(), client, e)
 	if err := before.Write(t.Context(), store.Put("k", []byte("v"))); err != nil {
 		t.Fatal(err)
 	}
@@ -90,8 +90,15 @@ func TestReplacedAuthorityIsTakenUp(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s, _ := leadEtcd(t, e.ClientURL(), nextClient)
+	s, _ := leadEtcd(t, e.ClientURL(), nextClient, nil)
 	if got, err := s.Get(t.Context(), "k"); err != nil || string(got.Value) != "v" {
 		t.Errorf("after the authority was replaced: %q, %v", got.Value, err)
+	}
+	after, err := direct.Campaign(t.Context(), "other", store.Candidate{Node: client})
+	if err == nil {
+		err = errors.Join(after.Write(t.Context(), store.Put("k", []byte("w"))), after.Resign(t.Context()))
+	}
+	if err != nil {
+		t.Errorf("direct calls do not reach the server that was started again: %v", err)
 	}
 }

@@ -60,6 +60,8 @@ type EmbeddedConfig struct {
 	CredentialsDir string
 	// LogFile receives the server's own log; empty: errors only, on stderr.
 	LogFile string
+	// ErrorsToStdout sends those errors to standard output instead.
+	ErrorsToStdout bool
 	// Logger is told what the server waits for, and what is done for its upkeep; nil: nobody.
 	Logger *slog.Logger
 
@@ -78,6 +80,7 @@ type Embedded struct {
 	cancel context.CancelFunc
 	tended sync.WaitGroup // the upkeep, which alone uses server once it runs
 	server *embed.Etcd
+	direct directCalls
 }
 
 // StartEmbedded starts an etcd server and waits until it serves, for a minute at most.
@@ -95,7 +98,7 @@ func StartEmbeddedContext(ctx context.Context, cfg EmbeddedConfig) (*Embedded, e
 	if err != nil {
 		return nil, err
 	}
-	level, err := embeddedLog(c, cfg.LogFile)
+	level, err := embeddedLog(c, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -108,6 +111,7 @@ func StartEmbeddedContext(ctx context.Context, cfg EmbeddedConfig) (*Embedded, e
 		url: c.ListenClientUrls[0].Scheme + "://" + server.Clients[0].Addr().String()}
 	// Started again, it listens where it is known to be.
 	c.ListenClientUrls[0].Host, c.ListenPeerUrls[0].Host = server.Clients[0].Addr().String(), server.Peers[0].Addr().String()
+	e.open()
 	ctx, e.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	e.tended.Go(func() { e.tend(ctx) })
 	return e, nil
@@ -232,10 +236,13 @@ func secured(dir string, role identity.Role) transport.TLSInfo {
 }
 
 // embeddedLog gives the server its logger and returns the logger's level.
-func embeddedLog(c *embed.Config, file string) (zap.AtomicLevel, error) {
+func embeddedLog(c *embed.Config, cfg EmbeddedConfig) (zap.AtomicLevel, error) {
 	z := zap.NewProductionConfig()
 	z.Level = zap.NewAtomicLevelAt(zap.ErrorLevel)
-	if file != "" {
+	if cfg.ErrorsToStdout {
+		z.OutputPaths = []string{"stdout"}
+	}
+	if file := cfg.LogFile; file != "" {
 		z.Level.SetLevel(zap.InfoLevel)
 		z.OutputPaths, z.ErrorOutputPaths = []string{file}, []string{file}
 	}
@@ -266,6 +273,7 @@ func (e *Embedded) Close() error {
 
 // stop ends the server in an orderly way, which makes every listener of it report an error.
 func (e *Embedded) stop() {
+	e.direct.set(nil)
 	before := e.level.Level()
 	e.level.SetLevel(zap.FatalLevel)
 	e.server.Close()

@@ -19,7 +19,7 @@ func TestMemberAloneElectsItself(t *testing.T) {
 	c.TickMs, c.ElectionMs, c.InitialElectionTickAdvance = 10_000, 50_000, false // the most that etcd allows
 	for _, early := range []bool{true, false} {
 		file := filepath.Join(t.TempDir(), "log")
-		if _, err := embeddedLog(c, file); err != nil {
+		if _, err := embeddedLog(c, EmbeddedConfig{LogFile: file}); err != nil {
 			t.Fatal(err)
 		}
 		server, err := start(testContext(t), c, slog.Default())
@@ -39,7 +39,7 @@ func TestMemberAloneThatWasKilledBeforeItsFirstEntryStarts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := embeddedLog(c, filepath.Join(t.TempDir(), "log")); err != nil {
+	if _, err := embeddedLog(c, EmbeddedConfig{LogFile: filepath.Join(t.TempDir(), "log")}); err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(c.Validate(), createLog(c, 1, 2)); err != nil {

@@ -43,8 +43,8 @@ type etcdStore struct {
 
 // OpenEtcd returns a store on the etcd cluster with the given client URLs, all
 // connections to it with the credentials. It does not wait for the cluster to be
-// reachable.
-func OpenEtcd(endpoints []string, secure credentials.TransportCredentials) (Store, error) {
+// reachable. own is the server if it is the only one and runs in this process, and else nil.
+func OpenEtcd(endpoints []string, secure credentials.TransportCredentials, own *Embedded) (Store, error) {
 	c, err := clientv3.New(clientv3.Config{
 		Endpoints:            endpoints,
 		DialTimeout:          dialTimeout,
@@ -58,6 +58,9 @@ func OpenEtcd(endpoints []string, secure credentials.TransportCredentials) (Stor
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open etcd at %s: %w", strings.Join(endpoints, ","), err)
+	}
+	if own != nil {
+		own.callDirectly(c)
 	}
 	return &etcdStore{client: c}, nil
 }

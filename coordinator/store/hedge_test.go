@@ -52,7 +52,7 @@ func TestAHungMemberDeposesNobodyAndItsLateWritesDoNothing(t *testing.T) {
 	t.Parallel()
 	url := startEmbedded(t).ClientURL()
 	var member hanging
-	s, err := OpenEtcd([]string{url, member.forward(t, url)}, insecure.NewCredentials())
+	s, err := OpenEtcd([]string{url, member.forward(t, url)}, insecure.NewCredentials(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

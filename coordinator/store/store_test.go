@@ -26,12 +26,17 @@ type twin struct {
 	expire func(t *testing.T, l Leadership, election string) // ends a leadership from outside
 }
 
-func etcdTwin(t *testing.T) twin {
+// etcdTwin is a store on an embedded server. direct lets it call that server without a connection.
+func etcdTwin(t *testing.T, direct bool) twin {
 	e := startEmbedded(t)
+	var own *Embedded
+	if direct {
+		own = e
+	}
 	return twin{
 		open: func(t *testing.T) Store {
 			t.Helper()
-			s, err := OpenEtcd([]string{e.ClientURL()}, insecure.NewCredentials())
+			s, err := OpenEtcd([]string{e.ClientURL()}, insecure.NewCredentials(), own)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -70,7 +75,11 @@ func testContext(t *testing.T) context.Context {
 }
 
 func TestContractOfTheEtcdTwin(t *testing.T) {
-	testContract(t, etcdTwin(t))
+	testContract(t, etcdTwin(t, false))
+}
+
+func TestContractOfDirectCalls(t *testing.T) {
+	testContract(t, etcdTwin(t, true))
 }
 
 // CheckContract lets memory_test.go run the contract. It is in another package, because storetest imports this one.
@@ -292,7 +301,7 @@ func TestEmbeddedServerKeepsWhatItAcknowledged(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := OpenEtcd([]string{e.ClientURL()}, insecure.NewCredentials())
+		s, err := OpenEtcd([]string{e.ClientURL()}, insecure.NewCredentials(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -147,6 +147,7 @@ func (e *Embedded) takeUp(ctx context.Context, u *upkeep, now time.Time) error {
 		return err
 	}
 	e.server, u.authorities, u.others = server, found, nil
+	e.open()
 	return nil
 }
 

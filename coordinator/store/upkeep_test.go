@@ -24,7 +24,7 @@ import (
 
 func openEtcd(t *testing.T, url string, secure credentials.TransportCredentials) Store {
 	t.Helper()
-	s, err := OpenEtcd([]string{url}, secure)
+	s, err := OpenEtcd([]string{url}, secure, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestFullServerRecovers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := embeddedLog(full, cfg.LogFile); err != nil {
+	if _, err := embeddedLog(full, cfg); err != nil {
 		t.Fatal(err)
 	}
 	server, err := start(testContext(t), full, slog.Default()) // without upkeep

@@ -188,10 +188,13 @@ func (c *Cluster) fail(err error) {
 }
 
 // account adds what an ended process has used.
-func (c *Cluster) account(role plan.Role, cmd *exec.Cmd) {
+func (c *Cluster) account(process plan.Process, cmd *exec.Cmd) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.cpu[string(role)] += (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+	c.cpu[string(process.Role)] += (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+	if guest := process.Guest; guest != nil {
+		c.cpu[string(guest.Role)] = 0
+	}
 }
 
 // CPUSeconds returns what ended processes have used, by role. A guest's time counts for its host. A process that still

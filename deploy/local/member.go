@@ -124,7 +124,7 @@ func (m *member) runOnce() (detail string, final bool) {
 	m.mu.Lock()
 	m.cmd = nil
 	m.mu.Unlock()
-	m.cluster.account(m.process.Role, cmd)
+	m.cluster.account(m.process, cmd)
 	if err == nil {
 		return "ended unexpectedly with status 0", false
 	}

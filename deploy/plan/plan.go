@@ -87,7 +87,7 @@ type Options struct {
 	Insecure bool
 	// DataRoot is where the processes find the job's data; empty: where the job says.
 	DataRoot string
-	// Shared makes the server a guest of the worker. The job must have one of each.
+	// Shared makes the server a guest of the worker, and etcd a guest of the coordinator. The job must have one worker and one server.
 	Shared bool
 }
 
@@ -97,12 +97,6 @@ func (o Options) scheme() string {
 		return "http"
 	}
 	return "https"
-}
-
-// forGuest returns the options of a guest. The profiles of its host are of the whole process.
-func (o Options) forGuest() Options {
-	o.ProfileDir = ""
-	return o
 }
 
 // ErrOptions is what every error about Options is.
@@ -136,20 +130,27 @@ func New(j *job.Job, o Options) (Plan, error) {
 		return Plan{}, fmt.Errorf("%w: %d workers and %d servers cannot share a process", ErrOptions, c.Workers, c.PS)
 	}
 	p := Plan{Job: j.Metadata.Name}
-	p.Processes = append(p.Processes, etcd(o), coordinator(o))
-	p.Processes = append(p.Processes, trainers(j.Spec.Cluster, o)...)
+	if o.Shared {
+		p.Processes = shared(o)
+	} else {
+		p.Processes = separate(j.Spec.Cluster, o)
+	}
 	p.shareMemory(o.MemoryBytes)
 	return p, nil
 }
 
-// trainers returns the processes of the servers and the workers.
-func trainers(c job.Cluster, o Options) []Process {
-	if o.Shared {
-		host := worker(0, o)
-		host.Guest = new(server(0, o.forGuest()))
-		return []Process{host}
-	}
-	var all []Process
+// shared returns two processes, each with a guest.
+func shared(o Options) []Process {
+	control, training := coordinator(o), worker(0, o)
+	o.ProfileDir = "" // a host's profiles are of the whole process
+	control.Guest = new(etcd(o))
+	training.Guest = new(server(0, o))
+	return []Process{control, training}
+}
+
+// separate returns a process for every node.
+func separate(c job.Cluster, o Options) []Process {
+	all := []Process{etcd(o), coordinator(o)}
 	for i := range c.PS {
 		all = append(all, server(i, o))
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 )
 
-// sharingFile in a working directory says that its worker and its server share a process. The stored job cannot say it, because that
+// sharingFile in a working directory says that its nodes share processes (see plan.Options). The stored job cannot say it, because that
 // has a number for every size, whether or not the user gave it.
 const sharingFile = "shared-process"
 
@@ -18,7 +18,7 @@ func sized(given job.Given) bool {
 	return given["spec.cluster.workers"] || given["spec.cluster.ps"] || given["spec.cluster.replicas"]
 }
 
-// ChooseSharing lets the worker and the server of a working directory share a process from now on, unless the user has given a size.
+// ChooseSharing lets the nodes of a working directory share processes from now on, unless the user has given a size.
 // Their data are the same either way.
 func ChooseSharing(dir string, given job.Given) error {
 	path := filepath.Join(dir, sharingFile)
@@ -31,7 +31,7 @@ func ChooseSharing(dir string, given job.Given) error {
 	return nil
 }
 
-// sharesProcess reports whether the worker and the server of a cluster in dir share a process.
+// sharesProcess reports whether the nodes of a cluster in dir share processes.
 func sharesProcess(dir string, c job.Cluster) bool {
 	_, err := os.Stat(filepath.Join(dir, sharingFile))
 	return err == nil && c.Workers == 1 && c.PS == 1

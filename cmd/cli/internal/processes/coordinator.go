@@ -44,84 +44,91 @@ func NewCoordinator(a *app.App) *cobra.Command {
 		workers  string
 		page     bool
 	)
+	run := func(ctx context.Context, a *app.App, guest *store.Embedded) error {
+		return runProcess(ctx, a, identity.Coordinator, &f, append([]string{cfg.Listen, cfg.Advertise}, cfg.Etcd...), func(p *process.Process) (process.Component, []string, error) {
+			cfg.Node, cfg.Logger, cfg.Registerer = f.name, p.Log, p.Registry
+			cfg.Identity, cfg.OwnEtcd = p.Identity, guest
+			cfg.Storage = publish.New(int(models.Keep), models.Force)
+			if page && p.Identity == nil {
+				return nil, nil, fault.Input(errors.New("--page needs credentials, by which it knows who may look: without them fathom page serves it, with a key in its address"))
+			}
+			if (followed != "") != (models.Publish != "") && submit == "" {
+				return nil, nil, fault.Input(errors.New("--follow needs --publish, and --publish needs --follow or --submit"))
+			}
+			if len(sets) > 0 && submit == "" && followed == "" {
+				return nil, nil, fault.Input(errors.New("--set changes a job file: name one with --submit or --follow"))
+			}
+			if submit != "" {
+				cfg.Publish = models.Publish
+				j, err := a.LoadSubmitted(submit, sets)
+				if err != nil {
+					return nil, nil, err
+				}
+				cfg.Submit = j.JSON()
+			}
+			if followed != "" {
+				text, err := os.ReadFile(followed)
+				if err != nil {
+					return nil, nil, fault.Input(fmt.Errorf("read job: %w", err))
+				}
+				cfg.Follow = models.Request(followed, text, sets, models.Publish)
+			}
+			if err := secureStore(&cfg, etcdDir); err != nil {
+				return nil, nil, err
+			}
+			if app.Loopback(cfg.Listen) && app.Loopback(cfg.Advertise) { // no other machine can join
+				var err error
+				if cfg.LocalDir, err = filepath.Abs(filepath.Join(filepath.Dir(filepath.Clean(etcdData)), localCheckpointsDir)); err != nil {
+					return nil, nil, err
+				}
+			}
+			launched, repeatable := manifest.JobOfWorkers(workers)
+			cfg.OneVersion = repeatable // nobody else stops the workers for an upgrade
+			var kube *scale.Kubernetes
+			if workers != "" {
+				var err error
+				if kube, err = scale.InCluster(f.name, workers); err != nil {
+					return nil, nil, fault.Input(err)
+				}
+			}
+			etcd, err := embedded.Start(f.name, etcdData, &cfg)
+			if err != nil {
+				return nil, nil, err
+			}
+			cfg.MetricsAddress = p.MetricsAddress
+			s, err := coordinator.New(cfg)
+			if err != nil {
+				if etcd != nil {
+					err = errors.Join(err, etcd.Close())
+				}
+				return nil, nil, err
+			}
+			c := coordinatorProcess{Service: s, etcd: etcd}
+			if kube != nil {
+				acted := func(action, job, target, detail string) { p.Identity.Acted(action, job, target, detail, nil) }
+				tender := launch.Tender{Job: launched, Log: p.Log, Zones: s.SetZones, Dispensable: s.Dispensable, Acted: acted,
+					Leads: func() bool { _, leads := s.Demand(); return leads }}
+				c.besides = append(c.besides, scale.New(kube, s.Demand, p.Log, acted).Run, tender.Tend)
+				if repeatable {
+					c.besides = append(c.besides, func(ctx context.Context) { kube.Retire(ctx, p.Log, acted) })
+				}
+			}
+			if page {
+				c.besides = append(c.besides, watcher(a, p, cmp.Or(cfg.Advertise, p.Identity.Announced(cfg.Listen, s.Addr()))))
+			}
+			return c, []string{"listen", s.Addr()}, nil
+		})
+	}
 	cmd := &cobra.Command{
 		Use:   "coordinator",
 		Short: "Run a coordinator, which accepts jobs, places shards and assigns work",
-		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return runProcess(cmd.Context(), a, identity.Coordinator, &f, append([]string{cfg.Listen, cfg.Advertise}, cfg.Etcd...), func(p *process.Process) (process.Component, []string, error) {
-				cfg.Node, cfg.Logger, cfg.Registerer = f.name, p.Log, p.Registry
-				cfg.Identity = p.Identity
-				cfg.Storage = publish.New(int(models.Keep), models.Force)
-				if page && p.Identity == nil {
-					return nil, nil, fault.Input(errors.New("--page needs credentials, by which it knows who may look: without them fathom page serves it, with a key in its address"))
-				}
-				if (followed != "") != (models.Publish != "") && submit == "" {
-					return nil, nil, fault.Input(errors.New("--follow needs --publish, and --publish needs --follow or --submit"))
-				}
-				if len(sets) > 0 && submit == "" && followed == "" {
-					return nil, nil, fault.Input(errors.New("--set changes a job file: name one with --submit or --follow"))
-				}
-				if submit != "" {
-					cfg.Publish = models.Publish
-					j, err := a.LoadSubmitted(submit, sets)
-					if err != nil {
-						return nil, nil, err
-					}
-					cfg.Submit = j.JSON()
-				}
-				if followed != "" {
-					text, err := os.ReadFile(followed)
-					if err != nil {
-						return nil, nil, fault.Input(fmt.Errorf("read job: %w", err))
-					}
-					cfg.Follow = models.Request(followed, text, sets, models.Publish)
-				}
-				if err := secureStore(&cfg, etcdDir); err != nil {
-					return nil, nil, err
-				}
-				if app.Loopback(cfg.Listen) && app.Loopback(cfg.Advertise) { // no other machine can join
-					var err error
-					if cfg.LocalDir, err = filepath.Abs(filepath.Join(filepath.Dir(filepath.Clean(etcdData)), localCheckpointsDir)); err != nil {
-						return nil, nil, err
-					}
-				}
-				launched, repeatable := manifest.JobOfWorkers(workers)
-				cfg.OneVersion = repeatable // nobody else stops the workers for an upgrade
-				var kube *scale.Kubernetes
-				if workers != "" {
-					var err error
-					if kube, err = scale.InCluster(f.name, workers); err != nil {
-						return nil, nil, fault.Input(err)
-					}
-				}
-				etcd, err := embedded.Start(f.name, etcdData, &cfg)
-				if err != nil {
-					return nil, nil, err
-				}
-				cfg.MetricsAddress = p.MetricsAddress
-				s, err := coordinator.New(cfg)
-				if err != nil {
-					if etcd != nil {
-						err = errors.Join(err, etcd.Close())
-					}
-					return nil, nil, err
-				}
-				c := coordinatorProcess{Service: s, etcd: etcd}
-				if kube != nil {
-					acted := func(action, job, target, detail string) { p.Identity.Acted(action, job, target, detail, nil) }
-					tender := launch.Tender{Job: launched, Log: p.Log, Zones: s.SetZones, Dispensable: s.Dispensable, Acted: acted,
-						Leads: func() bool { _, leads := s.Demand(); return leads }}
-					c.besides = append(c.besides, scale.New(kube, s.Demand, p.Log, acted).Run, tender.Tend)
-					if repeatable {
-						c.besides = append(c.besides, func(ctx context.Context) { kube.Retire(ctx, p.Log, acted) })
-					}
-				}
-				if page {
-					c.besides = append(c.besides, watcher(a, p, cmp.Or(cfg.Advertise, p.Identity.Announced(cfg.Listen, s.Addr()))))
-				}
-				return c, []string{"listen", s.Addr()}, nil
-			})
+		Args:  guestOnly("etcd"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return run(cmd.Context(), a, nil)
+			}
+			BoundGarbage()
+			return runWithGuest(cmd.Context(), a, args, newEtcd, run)
 		},
 	}
 	f.add(cmd, "coordinator")

@@ -13,10 +13,15 @@ import (
 	"github.com/fathom-train/fathom/proto/identity"
 )
 
-func NewEtcd(a *app.App) *cobra.Command {
+// NewEtcd returns fathom etcd.
+func NewEtcd(a *app.App) *cobra.Command { return newEtcd(a, nil) }
+
+// newEtcd returns the command of an etcd server. If host is not nil, the server is its guest.
+func newEtcd(a *app.App, host func(context.Context, *store.Embedded) error) *cobra.Command {
 	var (
-		f   processFlags
-		cfg store.EmbeddedConfig
+		f      processFlags
+		server *store.Embedded
+		cfg    store.EmbeddedConfig
 	)
 	cmd := &cobra.Command{
 		Use:   "etcd",
@@ -32,16 +37,20 @@ An existing etcd can be used instead: give its client URLs to
 fathom coordinator --etcd.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if host != nil {
+				f.host = func(ctx context.Context) error { return host(ctx, server) }
+				cfg.ErrorsToStdout = true
+			}
 			return runProcess(cmd.Context(), a, identity.Etcd, &f, []string{cfg.ClientURL, cfg.PeerURL}, func(p *process.Process) (process.Component, []string, error) {
 				cfg.Name, cfg.Logger = f.name, p.Log
 				if p.Identity != nil {
 					cfg.CredentialsDir = p.Identity.Dir()
 				}
-				e, err := store.StartEmbeddedContext(cmd.Context(), cfg)
-				if err != nil {
+				var err error
+				if server, err = store.StartEmbeddedContext(cmd.Context(), cfg); err != nil {
 					return nil, nil, err
 				}
-				return etcdServer{e}, []string{"client", e.ClientURL()}, nil
+				return etcdServer{server}, []string{"client", server.ClientURL()}, nil
 			})
 		},
 	}

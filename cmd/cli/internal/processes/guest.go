@@ -24,16 +24,13 @@ func guestOnly(role string) cobra.PositionalArgs {
 	}
 }
 
-// divideOutput returns the App of a guest and the App of its host.
-func divideOutput(a *app.App) (guest, host *app.App) {
-	guest, host = new(*a), new(*a)
-	guest.Err = a.Out
-	host.Out = a.Err
-	return guest, host
-}
-
-// runGuest runs the command of a guest, which runs its host, with the arguments that guestOnly has accepted.
-func runGuest(ctx context.Context, guest *cobra.Command, args []string) error {
+// runWithGuest runs a guest with the arguments that guestOnly has accepted, and its host once the guest's server is ready.
+func runWithGuest[Server any](ctx context.Context, a *app.App, args []string,
+	newGuest func(a *app.App, host func(context.Context, Server) error) *cobra.Command, runHost func(context.Context, *app.App, Server) error) error {
+	forGuest, forHost := *a, *a
+	forGuest.Err = a.Out
+	forHost.Out = a.Err
+	guest := newGuest(&forGuest, func(ctx context.Context, server Server) error { return runHost(ctx, &forHost, server) })
 	if err := errors.Join(guest.ParseFlags(args[1:]), guest.ValidateRequiredFlags(), guest.ValidateFlagGroups()); err != nil {
 		return fault.Input(fmt.Errorf("%s: %w", args[0], err))
 	}

@@ -33,7 +33,7 @@ func NewWorker(a *app.App, hold func(ctx context.Context, step uint64) error) *c
 				cfg.Threads = runtime.GOMAXPROCS(0) // knows of a container's limit
 			}
 			cfg.Node, cfg.Logger, cfg.Registerer, cfg.Tracer = f.name, p.Log, p.Registry, p.Tracer
-			cfg.Identity, cfg.Hold = p.Identity, hold
+			cfg.Identity, cfg.Hold, cfg.Server = p.Identity, hold, server
 			cfg.MetricsAddress, cfg.RemoteTasks = p.MetricsAddress, (&finish.Exporter{DataRoot: cfg.DataRoot}).RunTask
 			if warning := app.SlowCPU(); warning != "" {
 				p.Log.Warn(warning)
@@ -63,9 +63,7 @@ func NewWorker(a *app.App, hold func(ctx context.Context, step uint64) error) *c
 			if len(args) == 0 {
 				return run(cmd.Context(), a, nil)
 			}
-			forServer, forWorker := divideOutput(a)
-			host := func(ctx context.Context, server *ps.Server) error { return run(ctx, forWorker, server) }
-			return runGuest(cmd.Context(), newPS(forServer, host), args)
+			return runWithGuest(cmd.Context(), a, args, newPS, run)
 		},
 	}
 	f.add(cmd, "worker")

@@ -42,6 +42,7 @@ func Start(name, dir string, cfg *coordinator.Config) (*store.Embedded, error) {
 		return nil, err
 	}
 	cfg.Etcd = []string{e.ClientURL()}
+	cfg.OwnEtcd = e
 	return e, nil
 }
 
