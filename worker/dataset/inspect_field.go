@@ -18,6 +18,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/tokens"
 )
 
 const (
@@ -153,8 +154,9 @@ func shownTexts(f *schema.Field, n *normal.Normalizer, a arrow.Array, r int) []s
 		}
 	}
 	if f.Words {
-		terms, _ := encode.Terms(f, string(n.Value(&buf, []byte(strings.Join(texts, " ")))))
-		known = slices.Collect(terms)
+		var terms tokens.Terms
+		encode.SetTerms(&terms, f, string(n.Value(&buf, []byte(strings.Join(texts, " ")))))
+		known = terms.Texts
 	}
 	if over := len(known) - f.ValuesMax; over > 0 && f.KeepLast {
 		return known[over:]

@@ -12,27 +12,49 @@ type Parser func(text string, bits int) (float64, error)
 
 // Parse is strconv.ParseFloat for decimal numbers, infinity and NaN. Use it to find out whether a text is a number.
 func Parse(text string, bits int) (float64, error) {
-	if n, ok := whole(text); ok && bits == 64 {
-		return float64(n), nil
+	if x, ok := short(text); ok && bits == 64 {
+		return x, nil
 	}
-	if strings.ContainsAny(text, "_xX") {
-		return 0, &strconv.NumError{Func: "ParseFloat", Num: strings.Clone(text), Err: strconv.ErrSyntax}
+	for _, c := range []byte(text) {
+		if c == '_' || c == 'x' || c == 'X' {
+			return 0, &strconv.NumError{Func: "ParseFloat", Num: strings.Clone(text), Err: strconv.ErrSyntax}
+		}
 	}
 	return strconv.ParseFloat(text, bits)
 }
 
-// whole reads up to 15 digits, which a float64 holds exactly. Most numbers of a log are such, and strconv takes far longer for them.
-func whole(text string) (n int64, ok bool) {
-	if text == "" || len(text) > 15 {
+// exactDigits is how many decimal digits a float64 always holds.
+const exactDigits = 15
+
+var powersOfTen = [exactDigits]float64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14}
+
+// short reads up to exactDigits digits with an optional minus and point. Most numbers of a log are such, and strconv takes far
+// longer for them. The digits and the power of ten are exact, so their quotient is rounded as strconv rounds.
+func short(text string) (x float64, ok bool) {
+	digits, negative := strings.CutPrefix(text, "-")
+	if digits == "" || len(digits) > exactDigits || digits == "." {
 		return 0, false
 	}
-	for _, c := range []byte(text) {
-		if c < '0' || c > '9' {
+	var n int64
+	decimals := -1
+	for i, c := range []byte(digits) {
+		switch {
+		case '0' <= c && c <= '9':
+			n = 10*n + int64(c-'0')
+		case c == '.' && decimals < 0:
+			decimals = len(digits) - 1 - i
+		default:
 			return 0, false
 		}
-		n = 10*n + int64(c-'0')
 	}
-	return n, true
+	x = float64(n)
+	if decimals > 0 {
+		x /= powersOfTen[decimals]
+	}
+	if negative {
+		x = -x
+	}
+	return x, true
 }
 
 // Declared is Parse for a value that a job has declared to be a number. It also takes Go's syntax, with which released models

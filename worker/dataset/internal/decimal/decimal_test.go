@@ -1,7 +1,9 @@
 package decimal
 
 import (
+	"math"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -16,4 +18,17 @@ func TestDigitsReadAsStrconvReadsThem(t *testing.T) {
 			}
 		}
 	}
+}
+
+func FuzzNumbersHaveTheBitsThatStrconvGivesThem(f *testing.F) {
+	for _, text := range []string{"-0", "-0.0", ".5", "5.", ".", "-", "-.", "1.2.3", "--1", "0.1", "54.489", ".00000000000001", "9999999.9999999", "0.1234567890123456"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		got, err := Parse(text, 64)
+		want, wantErr := strconv.ParseFloat(text, 64)
+		if !strings.ContainsAny(text, "_xX") && (math.Float64bits(got) != math.Float64bits(want) || (err == nil) != (wantErr == nil)) {
+			t.Errorf("%q is %v, %v; want %v, %v", text, got, err, want, wantErr)
+		}
+	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/tokens"
 )
 
 // Encoder turns record batches into keys. It is for one goroutine.
@@ -38,6 +39,7 @@ type Encoder struct {
 	text           []byte      // of a normal form
 	spelled        []byte      // of a value that was rewritten
 	items          []shard.Key // of a list in a text
+	terms          tokens.Terms
 	unpacked       unpacked
 	aligned        Column   // spare memory for Align
 	Events         []event  // of the record batch

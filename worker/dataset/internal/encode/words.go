@@ -1,7 +1,6 @@
 package encode
 
 import (
-	"iter"
 	"slices"
 	"strings"
 
@@ -14,7 +13,7 @@ import (
 
 // encodeWords encodes a text field. Numbers count as their text, and a list as its texts one after the other.
 func (e *Encoder) encodeWords(i int, f *schema.Field, c *Column, a arrow.Array) {
-	c.Weights = make([]float32, 0, a.Len())
+	c.weighed(0)
 	at := cells.TextOf(a)
 	for r := range a.Len() {
 		from := len(c.Keys)
@@ -27,6 +26,7 @@ func (e *Encoder) encodeWords(i int, f *schema.Field, c *Column, a arrow.Array) 
 		}
 		c.Finish(f, from)
 	}
+	c.room = c.Weights
 	c.settle()
 }
 
@@ -44,18 +44,19 @@ func (e *Encoder) AddWords(row, i int, f *schema.Field, c *Column, text string) 
 		text = cells.UnsafeString(normal)
 	}
 	e.items = e.items[:0]
-	terms, weights := Terms(f, text)
-	for term := range terms {
+	SetTerms(&e.terms, f, text)
+	for _, term := range e.terms.Texts {
 		e.items = append(e.items, f.Hash.String(term))
 	}
-	e.AddItems(row, i, f, c, e.items, weights)
+	e.AddItems(row, i, f, c, e.items, e.terms.Weights)
 }
 
-// Terms returns the values that a field makes of a text. The weights are nil if all are 1.
-func Terms(f *schema.Field, text string) (_ iter.Seq[string], weights []float64) {
-	if f.Rarity == nil {
-		return tokens.Of(text), nil
+// SetTerms sets t to the values that a field makes of a text. The weights are nil if all are 1.
+func SetTerms(t *tokens.Terms, f *schema.Field, text string) {
+	if f.Rarity != nil {
+		f.Rarity.Weigh(t, text)
+		return
 	}
-	terms, weights := f.Rarity.Terms(text)
-	return slices.Values(terms), weights
+	t.Texts = slices.AppendSeq(t.Texts[:0], tokens.Of(text))
+	t.Weights = nil
 }

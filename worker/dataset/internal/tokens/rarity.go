@@ -2,7 +2,12 @@ package tokens
 
 import (
 	"math"
+	"math/bits"
+	"slices"
 	"strings"
+	"unsafe"
+
+	"github.com/zeebo/xxh3"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 )
@@ -32,43 +37,97 @@ func NewRarity(commonWords string) *Rarity {
 	return r
 }
 
-// Terms returns the different words of a text with their weights, and then the pairs of common neighbors, such as "not good".
-func (r *Rarity) Terms(text string) (terms []string, weights []float64) {
-	places := map[string]int{}
-	var order []int
-	for word := range Of(text) {
-		at, known := places[word]
-		if !known {
-			at = len(terms)
-			places[word] = at
-			terms = append(terms, word)
-			weights = append(weights, 0)
-		}
-		weights[at]++
-		order = append(order, at)
-	}
-	common := make([]bool, len(terms))
-	for at, word := range terms {
-		var rarity float64
-		if rarity, common[at] = r.common[word]; !common[at] {
+// Terms are the values of a text with their weights. The zero value is ready for Rarity.Weigh, which uses its memory again.
+type Terms struct {
+	Texts   []string
+	Weights []float64
+
+	// words are all those of the text, and order has the place of each. common marks the common ones among Texts.
+	words  []string
+	order  []int32
+	common []bool
+	// slots is a hash table of places plus 1. pairs has the bytes of the pairs.
+	slots []int32
+	pairs []byte
+}
+
+// Weigh sets t to the different words of a text, and then the pairs of common neighbors, such as "not good".
+func (r *Rarity) Weigh(t *Terms, text string) {
+	t.countWords(text)
+	t.common = t.common[:0]
+	for at, word := range t.Texts {
+		rarity, common := r.common[word]
+		if !common {
 			rarity = r.rare
 		}
-		weights[at] = (1 + kernel.Ln(weights[at])) * rarity
-	}
-	paired := map[[2]int]bool{}
-	for i := 1; i < len(order); i++ {
-		if a, b := order[i-1], order[i]; common[a] && common[b] && !paired[[2]int{a, b}] {
-			paired[[2]int{a, b}] = true
-			terms = append(terms, terms[a]+" "+terms[b])
-			weights = append(weights, pairShare*max(weights[a], weights[b]))
+		if times := t.Weights[at]; times > 1 {
+			rarity *= 1 + kernel.Ln(times)
 		}
+		t.Weights[at] = rarity
+		t.common = append(t.common, common)
 	}
+	t.addPairs()
 	var squares float64
-	for _, w := range weights {
+	for _, w := range t.Weights {
 		squares += float64(w * w)
 	}
-	for at := range weights {
-		weights[at] *= math.Sqrt(float64(min(len(common), sentenceWords)) / squares)
+	scale := math.Sqrt(float64(min(len(t.common), sentenceWords)) / squares)
+	for at := range t.Weights {
+		t.Weights[at] *= scale
 	}
-	return terms, weights
+}
+
+// countWords leaves the different words of a text, weighted by their occurrences.
+func (t *Terms) countWords(text string) {
+	t.words = t.words[:0]
+	for word := range Of(text) {
+		t.words = append(t.words, word)
+	}
+	t.Texts, t.Weights, t.order = t.Texts[:0], t.Weights[:0], t.order[:0]
+	t.clearSlots()
+	for _, word := range t.words {
+		at := t.place(word)
+		t.Weights[at]++
+		t.order = append(t.order, at)
+	}
+}
+
+func (t *Terms) addPairs() {
+	t.clearSlots()
+	t.pairs = t.pairs[:0]
+	for i := 1; i < len(t.order); i++ {
+		a, b := t.order[i-1], t.order[i]
+		if !t.common[a] || !t.common[b] {
+			continue
+		}
+		from := len(t.pairs)
+		t.pairs = append(t.pairs, t.Texts[a]...)
+		t.pairs = append(t.pairs, ' ')
+		t.pairs = append(t.pairs, t.Texts[b]...)
+		at := t.place(unsafe.String(&t.pairs[from], len(t.pairs)-from))
+		t.Weights[at] = pairShare * max(t.Weights[a], t.Weights[b])
+	}
+}
+
+// clearSlots leaves an empty table, of which the words of the text fill at most a quarter.
+func (t *Terms) clearSlots() {
+	n := 4 << bits.Len(uint(len(t.words)))
+	t.slots = slices.Grow(t.slots[:0], n)[:n]
+	clear(t.slots)
+}
+
+// place returns the place of a term. One that the table lacks is appended with the weight 0.
+func (t *Terms) place(term string) int32 {
+	for at := xxh3.HashString(term); ; at++ {
+		slot := &t.slots[at&uint64(len(t.slots)-1)]
+		if *slot == 0 {
+			t.Texts = append(t.Texts, term)
+			t.Weights = append(t.Weights, 0)
+			*slot = int32(len(t.Texts))
+			return *slot - 1
+		}
+		if t.Texts[*slot-1] == term {
+			return *slot - 1
+		}
+	}
 }

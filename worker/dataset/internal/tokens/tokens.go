@@ -21,30 +21,35 @@ import (
 // spaces, whose words Unicode does not know, gives its characters and each two neighbors.
 func Of(text string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		folded := fold(text)
-		// before is where the previous word begins, or -1 after a separator.
-		for at, before, state := 0, -1, -1; at < len(folded); {
-			var word string
-			word, _, state = uniseg.FirstWordInString(folded[at:], state)
-			end := at + len(word)
-			switch {
-			case strings.TrimLeftFunc(word, separates) == "":
-				before = -1
-			case !yield(word), before >= 0 && !yield(folded[before:end]):
-				return
-			default:
-				before = at
-			}
-			at = end
+		if IsASCII(text) {
+			splitASCII(strings.ToLower(text), yield)
+		} else {
+			split(fold(text), yield)
 		}
+	}
+}
+
+// split yields the words of any folded text.
+func split(folded string, yield func(string) bool) {
+	// before is where the previous word begins, or -1 after a separator.
+	for at, before, state := 0, -1, -1; at < len(folded); {
+		var word string
+		word, _, state = uniseg.FirstWordInString(folded[at:], state)
+		end := at + len(word)
+		switch {
+		case strings.TrimLeftFunc(word, separates) == "":
+			before = -1
+		case !yield(word), before >= 0 && !yield(folded[before:end]):
+			return
+		default:
+			before = at
+		}
+		at = end
 	}
 }
 
 // fold removes the differences of case, and of compatible forms such as wide letters. Newer characters become spaces.
 func fold(text string) string {
-	if IsASCII(text) {
-		return strings.ToLower(text)
-	}
 	text = strings.Map(func(r rune) rune {
 		switch {
 		case r == '’':
@@ -59,7 +64,11 @@ func fold(text string) string {
 
 // IsASCII reports whether a text has no other characters.
 func IsASCII(text string) bool {
-	return !strings.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf })
+	var all byte
+	for _, c := range []byte(text) {
+		all |= c
+	}
+	return all < utf8.RuneSelf
 }
 
 // separates reports whether a character is a space or common punctuation. Other signs, such as emoji, are words.
