@@ -69,7 +69,7 @@ func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, err
 	if pass != nil {
 		set, err = a.share(ctx, id, pass)
 	} else if err == nil {
-		set, err = dataset.Open(ctx, d, a.log)
+		set, err = dataset.OpenForTraining(ctx, d, control.Build(), a.log)
 	}
 	if err != nil {
 		return nil, err

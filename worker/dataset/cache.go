@@ -52,6 +52,13 @@ func (c *cache) peek(u *unit) *block.Block {
 	return u.entry.block
 }
 
+// holding is peek for a caller whose look is no use of the block.
+func (c *cache) holding(u *unit) *block.Block {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return u.entry.block
+}
+
 // get returns the unit's block, decoding it if need be.
 func (c *cache) get(ctx context.Context, u *unit) (*block.Block, error) {
 	for {
@@ -170,6 +177,8 @@ type unit struct {
 	fileRecords int64
 	census      *encode.Census
 	counted     int
+	// splits has the split of each record, once a unit with held-out records is counted.
+	splits []uint8
 
 	// What follows is known after indexing.
 

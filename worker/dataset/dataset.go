@@ -29,6 +29,7 @@ import (
 // cache. It is safe for concurrent use.
 type Set struct {
 	files      *storage.Files
+	settings   job.Data
 	schema     *schema.Schema
 	fields     []job.Field // of the model, as the job has them
 	numbers    derive.Numbers
@@ -42,6 +43,7 @@ type Set struct {
 	splits     map[string]*Split
 	cache      *cache
 	spill      *spill
+	decodings  atomic.Int64 // the calls of load
 	encoders   sync.Pool
 	// alsoEncoders serve as encode.Encoder.Also. They never get the memory for columns that the others have.
 	alsoEncoders  sync.Pool
@@ -63,17 +65,20 @@ type Set struct {
 	visit         func(*Batch) // see VisitTest
 	// glanced says that only a few units are read after opening, so that none gets a checksum or is kept on disk.
 	glanced bool
-	// counted, unless it is nil, gets the counts of the files that are indexed, and entries their units.
+	// counted, unless it is nil, gets the counts of the files that are indexed, scanned their units, and dealt the unit.splits of these.
 	counted *censuses
-	entries map[string][]unitEntry
+	scanned map[string]*inventoried
+	dealt   map[unitPlace][]uint8
 	// held has, by unitName, the held-out rows of training units, so that they are not decoded again to be indexed. holds says
 	// that the training split is being indexed.
 	holds     bool
 	held      sync.Map
 	heldBytes atomic.Int64
-	// inventory saves the scans, and recalled says that it has saved the decoding, too.
+	// inventory saves the scans, and recalled says that it has saved the check of the records, too. taker is nil unless it has
+	// blocks for the set.
 	inventory Inventory
 	recalled  bool
+	taker     *taker
 	// recognizes says that scored records are compared with those that the model has learned.
 	recognizes bool
 	enough     int   // see Excerpt.Rows; 0: all rows
@@ -197,7 +202,7 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	s := &Set{runRows: d.ShuffleRunRows, fixed: fixed, files: source.NewFiles(log), schema: sc, fields: fields, numbers: derive.NumbersOf(d), format: d.Format, vocabulary: newVocabulary(sc, crosses, fields), windowRows: d.ShuffleWindowRows, inTime: d.InTime(), splits: make(map[string]*Split), log: log}
 	s.chooses = d.ChoosesIdentity() && !scoring
 	s.recognizes = len(d.Learned) > 0
-	s.entries = map[string][]unitEntry{}
+	s.settings, s.scanned, s.dealt = d, map[string]*inventoried{}, map[unitPlace][]uint8{}
 	s.cache = &cache{capacity: d.CacheBytes, decode: s.read}
 	s.spill = &spill{files: s.files, log: log}
 	s.encoders.New = func() any { return encode.New(sc) }
@@ -262,7 +267,10 @@ func (s *Set) addFiles(ctx context.Context, d job.Data, sources map[string][]sou
 // read reads a unit again, for the cache: from the disk, or else it is decoded, and kept
 // there for the next time.
 func (s *Set) read(ctx context.Context, u *unit) (*block.Block, error) {
-	if u.disk.size > 0 {
+	if b := s.taker.block(u); b != nil {
+		return b, nil
+	}
+	if u.disk.Size > 0 {
 		if b := s.spill.read(u.disk); b != nil {
 			return b, nil
 		}
@@ -294,6 +302,7 @@ func (s *Set) load(ctx context.Context, u *unit, found func(*encode.Encoder, []f
 	if err := ctx.Err(); err != nil {
 		return nil, context.Cause(ctx)
 	}
+	s.decodings.Add(1)
 	e := s.encoders.Get().(*encode.Encoder)
 	defer s.encoders.Put(e)
 	e.Begin(u.split, u.number, u.Records)

@@ -60,12 +60,17 @@ func (s *Set) index(ctx context.Context, name string, sources []source.Source, b
 		}
 		if !s.schema.HeldOut(name) {
 			s.found.merge(source.Oddities(src))
+			s.scanned[src.Name()] = &inventoried{Habits: source.HabitsOf(src)}
 		}
 	}
 	s.noteStructs(sources)
 	if s.recall(sources, units) {
-		return s.checkSplit(name, divided(units), sources)
+		if err := s.showAll(ctx, units); err != nil {
+			return err
+		}
+		return s.checkSplit(name, s.divided(units), sources)
 	}
+	s.recalled = slices.ContainsFunc(units, s.taker.has)
 	if err := s.indexUnits(ctx, units, &faultLog{set: s, max: badMax}); err != nil {
 		return err
 	}
@@ -74,7 +79,9 @@ func (s *Set) index(ctx context.Context, name string, sources []source.Source, b
 	}
 	if s.counted != nil && !s.schema.HeldOut(name) {
 		for _, u := range units {
-			s.entries[u.Src.Name()] = append(s.entries[u.Src.Name()], entryOf(u.Unit, 0, u.counted))
+			file := s.scanned[u.Src.Name()]
+			file.Units = append(file.Units, entryOf(u.Unit, 0, u.counted))
+			s.dealt[u.place()] = u.splits
 		}
 	}
 	return s.checkSplit(name, units, sources)
@@ -216,12 +223,21 @@ func (s *Set) examine(ctx context.Context, u *unit, samples int64) (*indexed, *b
 		found.odd.Labelled = true
 		return found, b.(*block.Block), nil
 	}
+	if u.census == nil {
+		if b := s.taker.block(u); b != nil {
+			found.odd.Labelled = true
+			return found, b, nil
+		}
+	}
 	b, err := s.load(ctx, u, func(e *encode.Encoder, faults []fault.Record, r *cells.Records) {
 		if s.schema.HeldOut(u.split) {
 			found.odd.Labelled = true
 			return // the training split has counted them
 		}
 		found.odd.take(e, r)
+		if u.census != nil && s.schema.Held != nil {
+			u.splits = append(u.splits, e.Splits()...)
+		}
 		for _, f := range faults {
 			if found.bad++; found.bad <= samples {
 				where := r.At(f.Row, f.Col)

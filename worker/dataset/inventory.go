@@ -11,9 +11,18 @@ import (
 )
 
 // Inventory is what the first pass leaves in the disk cache of every worker for the steps after training: where the units of
-// each file are, and the gate's counts. It only saves time. An empty one reads the files again, with the same results.
+// each file are, the gate's counts, and decoded blocks. It only saves time. An empty one reads the files again, with the same results.
 type Inventory struct {
 	files map[string]*inventoried // by name
+	// handed is nil unless blocks were handed over under the name.
+	handed *handOver
+	name   string
+}
+
+// keptInventory is the note in the disk cache. Digest is that of the set, so that no blocks of other records are taken for its own.
+type keptInventory struct {
+	Files  map[string]*inventoried
+	Digest string
 }
 
 type inventoried struct {
@@ -28,27 +37,58 @@ const countedRecordsMin = 16 * source.BlockRows
 // countedCacheBytes holds the units of the gate's sample, which it reads twice, also if their records have long histories.
 const countedCacheBytes = 256 << 20
 
-const inventoryNote = "inventory 2 "
+const inventoryNote = "inventory 3 "
 
-// keepInventory stores that of an opened set. units are by the names of the files.
-func (p *Pass) keepInventory(ctx context.Context, s *Set, habits []source.Habits, units map[string][]unitEntry, counted map[string]*fileCensus) {
-	if p.key == "" || s.teacher != nil {
+// keepInventory stores that of an opened set. files and counted are by the names of the files.
+func (p *Pass) keepInventory(ctx context.Context, s *Set, files map[string]*inventoried, counted map[string]*fileCensus) {
+	listed := map[string]bool{}
+	for _, f := range p.files {
+		listed[f.Name()] = true
+	}
+	if p.key == "" || s.teacher != nil || len(listed) < len(p.files) { // the units of a file would be listed twice
 		return
 	}
-	files := map[string]*inventoried{}
-	for i, h := range habits {
-		name := p.files[i].Name()
-		if files[name] != nil {
-			return // its units are listed twice
-		}
-		files[name] = &inventoried{Habits: h, Units: units[name]}
+	for name, f := range files {
 		if c := counted[name]; c != nil && c.Seen == c.Total && !c.Strict {
-			files[name].Census = c
+			f.Census = c
 		}
 	}
-	if err := s.files.Keep(ctx, inventoryNote+p.key, encodeGob(files)); err != nil {
-		s.log.Warn("the counts of the first pass are not kept in the disk cache, so the publishing gate reads the files again", "error", err)
+	err := s.files.Keep(ctx, inventoryNote+p.key, encodeGob(keptInventory{files, s.digest}))
+	if err == nil {
+		err = s.handOver(ctx, p.key+s.digest)
 	}
+	if err != nil {
+		s.log.Warn("the results of the first pass are not kept in the disk cache, so the publishing gate and the report read the files again", "error", err)
+	}
+}
+
+// OpenForTraining is Open for data that NewPass does not divide, and leaves their Inventory as a pass does.
+func OpenForTraining(ctx context.Context, d job.Data, build string, log *slog.Logger) (*Set, error) {
+	if d.Format == job.FormatSynthetic || d.OfLog { // nobody asks for their inventory
+		return Open(ctx, d, log)
+	}
+	p, err := listPass(ctx, d, build, log)
+	if err != nil {
+		return nil, err
+	}
+	if p == nil {
+		return Open(ctx, d, log)
+	}
+	return p.openWhole(ctx)
+}
+
+// openWhole ends the pass, and opens its data without an index.
+func (p *Pass) openWhole(ctx context.Context) (*Set, error) {
+	if err := p.Close(); err != nil {
+		return nil, err
+	}
+	s, err := choosingIdentity(p.data, func(d job.Data) (*Set, error) {
+		return openConfigured(ctx, d, p.set.log, func(whole *Set) { whole.counted = &censuses{files: map[string]*fileCensus{}} })
+	})
+	if err == nil {
+		p.keepInventory(ctx, s, s.scanned, s.counted.files)
+	}
+	return s, err
 }
 
 // FindInventory returns that of a job's data as they are now, or an empty one. build is as for NewPass.
@@ -56,15 +96,17 @@ func FindInventory(ctx context.Context, d job.Data, build string) (v Inventory) 
 	if d.Format == job.FormatSynthetic {
 		return v
 	}
-	p, _ := NewPass(ctx, d, build, slog.New(slog.DiscardHandler)) // whoever reads the files meets the error again
+	p, _ := listPass(ctx, d, build, slog.New(slog.DiscardHandler)) // whoever reads the files meets the error again
 	if p == nil {
 		return v
 	}
 	defer p.Close() // read only
-	if decodeGob(p.set.files.Note(inventoryNote+p.key), &v.files) != nil {
-		return Inventory{}
+	var kept keptInventory
+	if decodeGob(p.set.files.Note(inventoryNote+p.key), &kept) != nil {
+		return v
 	}
-	return v
+	name := p.key + kept.Digest
+	return Inventory{kept.Files, p.set.readHandOver(name), name}
 }
 
 // scan is src.Scan.
@@ -86,6 +128,7 @@ func (v Inventory) Count(ctx context.Context, d job.Data, log *slog.Logger, visi
 	s, err := openScoring(ctx, d, "test", schema.AnyFormat, log, func(s *Set) {
 		s.inventory, s.visit, s.glanced, s.counted = v, visit, true, &censuses{files: map[string]*fileCensus{}}
 		s.cache.capacity = countedCacheBytes
+		s.taker = v.takerFor(s)
 	})
 	if err != nil {
 		return nil, nil, err
@@ -99,7 +142,10 @@ func (s *Set) recall(files []source.Source, units []*unit) bool {
 		known := s.inventory.files[file.Name()]
 		return known == nil || known.Census == nil
 	}
-	if s.counted == nil || s.visit != nil || slices.ContainsFunc(files, unknown) {
+	if s.counted == nil || slices.ContainsFunc(files, unknown) {
+		return false
+	}
+	if s.visit != nil && slices.ContainsFunc(units, func(u *unit) bool { return u.Records > 0 && !s.taker.has(u) }) { // a visitor needs all records
 		return false
 	}
 	for _, file := range files {
@@ -122,12 +168,12 @@ const (
 )
 
 // divided cuts recalled units into excerpts where it can, so that a sample decodes little more than it reads.
-func divided(units []*unit) (all []*unit) {
+func (s *Set) divided(units []*unit) (all []*unit) {
 	if len(units) > dividedMax {
 		return units
 	}
 	for _, u := range units {
-		if u.rows != u.Records || u.Excerpt(0, excerptRows) == nil {
+		if u.rows != u.Records || s.taker.has(u) || u.Excerpt(0, excerptRows) == nil {
 			u.number = len(all)
 			all = append(all, u)
 			continue

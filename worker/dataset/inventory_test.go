@@ -183,7 +183,7 @@ func TestAPartOfAUnitHasTheRecordsOfTheWhole(t *testing.T) {
 	}
 	var got block.Batch
 	block.Reset(&got, want.N, want.Fields)
-	parts := divided(s.splits["train"].units)
+	parts := new(Set).divided(s.splits["train"].units)
 	for _, u := range parts {
 		b, err := s.load(t.Context(), u, func(*encode.Encoder, []fault.Record, *cells.Records) {})
 		if err != nil {

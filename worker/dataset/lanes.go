@@ -236,7 +236,7 @@ func (s *Set) fetch(ctx context.Context, u *unit, again bool) (*block.Block, err
 		return s.cache.get(ctx, u)
 	}
 	s.cache.misses.Add(1)
-	if u.passed.size > 0 {
+	if u.passed.Size > 0 {
 		if b := s.spill.read(u.passed); b != nil {
 			return b, nil
 		}

@@ -51,6 +51,15 @@ const recordBytesMin = 4
 // NewPass lists the files of a job. It returns nil for data that every worker should simply Open. build names the program:
 // what another one has stored is not used.
 func NewPass(ctx context.Context, d job.Data, build string, log *slog.Logger) (*Pass, error) {
+	p, err := listPass(ctx, d, build, log)
+	if p != nil && p.bytes() <= recordBytesMin*p.set.windowRows {
+		return nil, p.Close()
+	}
+	return p, err
+}
+
+// listPass is NewPass for data of any size.
+func listPass(ctx context.Context, d job.Data, build string, log *slog.Logger) (*Pass, error) {
 	if d.Format != job.FormatSynthetic && d.Rules < job.RulesNormal {
 		return nil, nil // they have other units
 	}
@@ -67,7 +76,7 @@ func NewPass(ctx context.Context, d job.Data, build string, log *slog.Logger) (*
 	if err = p.list(ctx); err == nil {
 		err = p.identify(ctx, build)
 	}
-	if err != nil || p.bytes() <= recordBytesMin*s.windowRows || p.files[0].split != 0 {
+	if err != nil || len(p.files) == 0 || p.files[0].split != 0 {
 		return nil, errors.Join(err, s.Close())
 	}
 	return p, nil
@@ -173,7 +182,7 @@ func (p *Pass) Close() error { return p.set.Close() }
 type index struct {
 	// Key is empty if workers with different ones have made it.
 	Key string
-	// Small says that the data fit a shuffle window, and only Habits follow: every worker needs all of them anyway.
+	// Small says that the data fit a shuffle window, and nothing else follows: every worker needs all of them anyway.
 	Small   bool
 	By      string          // see schema.Identity
 	Habits  []source.Habits // by file
@@ -233,16 +242,7 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 	}
 	p.kept.Reset(0)
 	if x.Small {
-		if err := p.Close(); err != nil {
-			return nil, err
-		}
-		s, err := choosingIdentity(p.data, func(d job.Data) (*Set, error) {
-			return openConfigured(ctx, d, s.log, func(whole *Set) { whole.counted = &censuses{files: map[string]*fileCensus{}} })
-		})
-		if err == nil {
-			p.keepInventory(ctx, s, x.Habits, s.entries, s.counted.files)
-		}
-		return s, err
+		return p.openWhole(ctx)
 	}
 	s.schema.Identity.By, s.weighing = x.By, x.Report.Weighing
 	s.parked.Clear()
@@ -277,13 +277,16 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 		if err := s.files.Keep(ctx, p.key, encoded); err != nil {
 			s.log.Warn("the index of the data is not kept in the disk cache", "error", err)
 		}
-		units := map[string][]unitEntry{}
-		for _, e := range x.Units {
-			name := p.files[e.File].Name()
-			e.Of = nil
-			units[name] = append(units[name], e)
+		files := map[string]*inventoried{}
+		for i, h := range x.Habits {
+			files[p.files[i].Name()] = &inventoried{Habits: h}
 		}
-		p.keepInventory(ctx, s, x.Habits, units, x.Counted)
+		for _, e := range x.Units {
+			file := files[p.files[e.File].Name()]
+			e.Of = nil
+			file.Units = append(file.Units, e)
+		}
+		p.keepInventory(ctx, s, files, x.Counted)
 	}
 	return s, nil
 }

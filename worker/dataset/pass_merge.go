@@ -159,7 +159,7 @@ func (p *Pass) scanned(st *passState, found []*result) (Round, error) {
 		return round(st, tasks), nil
 	}
 	if slices.Max(records[:]) <= p.set.windowRows {
-		return Round{Index: encodeGob(index{Small: true, Habits: st.habits()})}, nil
+		return Round{Index: encodeGob(index{Small: true})}, nil
 	}
 	st.Decoding = true
 	var before int

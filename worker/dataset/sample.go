@@ -32,7 +32,7 @@ const (
 
 // Sampler draws records from the splits of a job that has been trained. Unlike Open, it decodes only what it needs.
 type Sampler struct {
-	// Inventory may be set before the first sample.
+	// Inventory is the argument of NewSampler.
 	Inventory Inventory
 
 	set   *Set
@@ -40,8 +40,8 @@ type Sampler struct {
 	units map[string][]*source.Unit // by the split whose files they are
 }
 
-// NewSampler takes the data of a trained model's job, whose transforms are fitted.
-func NewSampler(d job.Data) (*Sampler, error) {
+// NewSampler takes the data of a trained model's job, whose transforms are fitted, and what is known of their files.
+func NewSampler(d job.Data, known Inventory) (*Sampler, error) {
 	d.NegativeRate = 1
 	s, err := newSet(d, false, true, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -51,7 +51,8 @@ func NewSampler(d job.Data) (*Sampler, error) {
 	if err := s.fit(nil); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	return &Sampler{set: s, data: d, units: map[string][]*source.Unit{}}, nil
+	s.taker = known.takerFor(s)
+	return &Sampler{Inventory: known, set: s, data: d, units: map[string][]*source.Unit{}}, nil
 }
 
 // Close lets go of the files. Samples stay usable.
@@ -103,7 +104,10 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 	}
 	decode := func(ctx context.Context, i int, u *source.Unit, to *decoded) (err error) {
 		to.records = u.Records
-		to.block, err = s.set.load(ctx, &unit{Unit: u, split: split, number: place(i)}, func(*encode.Encoder, []fault.Record, *cells.Records) {})
+		wanted := &unit{Unit: u, split: split, number: place(i)}
+		if to.block = s.set.taker.block(wanted); to.block == nil {
+			to.block, err = s.set.load(ctx, wanted, func(*encode.Encoder, []fault.Record, *cells.Records) {})
+		}
 		return err
 	}
 	firstKeep := keep

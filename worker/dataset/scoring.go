@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
@@ -46,6 +47,21 @@ const visitRows = 128
 func VisitTest(ctx context.Context, d job.Data, log *slog.Logger, visit func(*Batch)) (*Set, error) {
 	d.Learned = nil
 	return openScoring(ctx, d, "test", schema.AnyFormat, log, func(s *Set) { s.visit, s.glanced = visit, true })
+}
+
+// showAll shows the records of some units to the set's visitor, if it has one.
+func (s *Set) showAll(ctx context.Context, units []*unit) error {
+	if s.visit == nil {
+		return nil
+	}
+	_, err := parallel.Map(len(units), source.Decoders(), func(i int) (none struct{}, err error) {
+		b, err := s.cache.get(ctx, units[i])
+		if err != nil {
+			return none, err
+		}
+		return none, s.show(b)
+	})
+	return err
 }
 
 // show hands the records of a block to the set's visitor.

@@ -53,7 +53,10 @@ func (v Inventory) OpenSome(ctx context.Context, d job.Data, split string, rows 
 	if d.ChoosesIdentity() && d.Identity.Chosen == "" { // which takes all records
 		return openChoosing(ctx, d, split, schema.AnyFormat, log)
 	}
-	return openScoring(ctx, d, split, schema.AnyFormat, log, func(s *Set) { s.inventory, s.glanced, s.enough = v, true, rows })
+	return openScoring(ctx, d, split, schema.AnyFormat, log, func(s *Set) {
+		s.inventory, s.taker = v, v.takerFor(s)
+		s.glanced, s.enough = true, rows
+	})
 }
 
 // indexSome indexes sampleUnits at a time, until they have enough rows. The others keep none.

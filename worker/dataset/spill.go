@@ -3,6 +3,7 @@ package dataset
 import (
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"runtime"
 	"sync"
@@ -28,12 +29,29 @@ type spill struct {
 	off     bool // nothing more is written, which was said
 }
 
-// spilled is where a block is on disk; size is 0 where it is not.
+// spilled is where a block is on disk; Size is 0 where it is not.
 type spilled struct {
 	file *storage.Scratch
-	at   int64
-	size int
-	sum  uint64
+	stretch
+}
+
+// stretch is some bytes of a file, with their checksum.
+type stretch struct {
+	At, Size int64
+	Sum      uint64
+}
+
+// read returns the bytes, aligned for all numbers.
+func (s stretch) read(file io.ReaderAt) ([]byte, error) {
+	words := make([]uint64, (s.Size+7)/8)
+	bytes := unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(words))), s.Size)
+	if _, err := file.ReadAt(bytes, s.At); err != nil {
+		return nil, err
+	}
+	if xxh3.Hash(bytes) != s.Sum {
+		return nil, fmt.Errorf("the checksum of the block at byte %d is wrong", s.At)
+	}
+	return bytes, nil
 }
 
 // The system lets one thread at a time write to a file, so every threadsOfFile threads get another, up to spillFilesMax.
@@ -91,17 +109,12 @@ func (s *spill) keep(b *block.Block) (to spilled) {
 		s.stop(full, err)
 		return to
 	}
-	return spilled{file, at, len(data), xxh3.Hash(data)}
+	return spilled{file, stretch{at, int64(len(data)), xxh3.Hash(data)}}
 }
 
 // read returns a block that was kept, nil when the disk has damaged it.
 func (s *spill) read(from spilled) *block.Block {
-	data := make([]uint64, (from.size+7)/8) // aligned for all numbers
-	bytes := unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(data))), from.size)
-	_, err := from.file.ReadAt(bytes, from.at)
-	if err == nil && xxh3.Hash(bytes) != from.sum {
-		err = fmt.Errorf("the checksum of the block at byte %d is wrong", from.at)
-	}
+	bytes, err := from.read(from.file)
 	if err == nil {
 		return block.Restored(bytes)
 	}

@@ -40,7 +40,7 @@ func TestLaterEpochsReadTheDisk(t *testing.T) {
 	}{
 		"kept":    {gone: true},
 		"full":    {limit: 1, says: full},
-		"damaged": {harm: func(s *Set) { s.splits["train"].units[1].disk.sum++ }, says: damaged},
+		"damaged": {harm: func(s *Set) { s.splits["train"].units[1].disk.Sum++ }, says: damaged},
 	} {
 		var log bytes.Buffer
 		cache := t.TempDir()

@@ -46,11 +46,10 @@ func Add(ctx context.Context, r *report.Result, j *job.Job, a *artifact.Artifact
 	if j.Spec.Data.Retrieval() != nil || r.Splits["valid"]+r.Splits["test"] == 0 { // the baseline of retrieval is popularity
 		return nil
 	}
-	data, err := dataset.NewSampler(trained.Spec.Data)
+	data, err := dataset.NewSampler(trained.Spec.Data, dataset.FindInventory(ctx, j.Spec.Data, control.Build()))
 	if err != nil {
 		return err
 	}
-	data.Inventory = dataset.FindInventory(ctx, j.Spec.Data, control.Build())
 	s := &samples{data, r.Splits, trained.Spec.Data.Holdout, map[string]*dataset.Sample{}, int64(math.Round(r.SamplesPerSecond * r.TrainSeconds))}
 	if j.Spec.From != nil {
 		s.work = int64(r.Splits["train"])

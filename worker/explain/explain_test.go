@@ -32,7 +32,7 @@ func sampler(t *testing.T, bias float64, fields ...job.Field) (s *dataset.Sample
 	if err := os.WriteFile(file, []byte(b.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, err := dataset.NewSampler(job.Data{Rules: job.RulesDefault, Format: "csv", Train: []string{file}, Holdout: &job.Holdout{Valid: 0.1}, Fields: fields})
+	s, err := dataset.NewSampler(job.Data{Rules: job.RulesDefault, Format: "csv", Train: []string{file}, Holdout: &job.Holdout{Valid: 0.1}, Fields: fields}, dataset.Inventory{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -60,6 +60,9 @@ func (p *portion) assign(e *Encoder, rec arrow.Record) error {
 	return nil
 }
 
+// Splits returns the place in schema.SplitNames of each row of the last record batch.
+func (e *Encoder) Splits() []uint8 { return e.portion.splits }
+
 // splitOf returns the split of a row that has passed the bound of the test split, of the validation split, or neither.
 func splitOf(test, valid bool) uint8 {
 	switch {

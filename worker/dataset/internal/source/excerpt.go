@@ -19,6 +19,9 @@ func (u *Unit) Excerpt(first, n int) *Unit {
 	return &part
 }
 
+// First returns the number of the first record of an excerpt in its whole unit, and whether the unit is an excerpt.
+func (u *Unit) First() (first int, excerpt bool) { return u.first, u.excerpt }
+
 // passOver returns the byte and the line, both from 0, at which the records of a unit begin in what has been read of it.
 func (t *textFile) passOver(l *loader, u *Unit) (at, line int, err error) {
 	s := t.dialect.syntax()

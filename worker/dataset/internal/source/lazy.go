@@ -29,6 +29,12 @@ type Habits struct {
 	Quotes bool
 }
 
+// HabitsOf returns those of a source that has been scanned.
+func HabitsOf(src Source) Habits {
+	t, text := stored(src).(*textFile)
+	return Habits{Quotes: text && t.dialect.syntax().quotes}
+}
+
 // NewLazy returns the source of a file that was found. Its readers wait in parked between the loads, and kept holds what was
 // scanned of its text.
 func NewLazy(in *storage.Files, found storage.File, d job.Data, s *schema.Schema, parked *Parked, kept *Kept) *Lazy {

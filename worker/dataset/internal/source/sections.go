@@ -77,7 +77,7 @@ func (l *Lazy) ScanWhole(ctx context.Context) (*Section, error) {
 		}
 	}
 	if text {
-		whole.Habits, whole.Odd = Habits{Quotes: t.dialect.syntax().quotes}, t.seen[:]
+		whole.Habits, whole.Odd = HabitsOf(t), t.seen[:]
 	}
 	return &Section{Whole: whole}, nil
 }
@@ -112,7 +112,7 @@ func (l *Lazy) ScanSection(ctx context.Context, lo, hi int64) (*Section, error) 
 		return nil, err
 	}
 	sec.FirstLine = t.line
-	sec.Habits = Habits{Quotes: t.dialect.syntax().quotes}
+	sec.Habits = HabitsOf(t)
 	if lo == 0 { // opening the file has noticed it
 		sec.Odd[fault.OddTitle] = t.seen[fault.OddTitle]
 		sec.Odd[fault.OddTitle].First.Line -= t.line

@@ -52,8 +52,8 @@ func openLock(dir string) (*os.File, error) {
 	return os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
 }
 
-// folderName matches the names of the cache's folders: the results of key, and the folders of Scratch.
-var folderName = regexp.MustCompile(`^([0-9a-f]{32}|` + scratchPrefix + `[0-9]+)$`)
+// folderName matches the names of the cache's folders: the results of key, and the folders of Scratch and HandOver.
+var folderName = regexp.MustCompile(`^((` + handOverPrefix + `)?[0-9a-f]{32}|` + scratchPrefix + `[0-9]+)$`)
 
 // madeByCache reports whether the cache has made a folder. Other programs name folders by hashes too, so it must also have the lock.
 func madeByCache(dir string) bool {
