@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/radix"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/report"
@@ -17,19 +18,24 @@ import (
 // setQuartiles measures the size of the numbers of each numeric field and dense input, and notes those that have left their fit.
 func (m *measured) setQuartiles(raw []*dataset.Batch, d job.Data) {
 	m.Quartiles, m.misfits = map[string][2]float64{}, map[string]string{}
+	var sizes []radix.Entry
 	for _, c := range dataset.NumberChecks(d, nil) {
 		numbers := slices.DeleteFunc(c.InSample(raw), func(x float32) bool { return x != x })
-		var sizes []float64
-		for _, x := range numbers {
+		sizes = sizes[:0]
+		for i, x := range numbers {
 			if x != 0 {
-				sizes = append(sizes, math.Abs(float64(x)))
+				sizes = append(sizes, radix.Entry{Key: uint64(radix.Of32(max(x, -x))), Place: int32(i)})
 			}
 		}
-		slices.Sort(sizes)
-		if len(sizes) < leastSizes || len(slices.Compact(slices.Clone(sizes))) < leastDistinct {
+		radix.Sort(sizes)
+		if len(sizes) < leastSizes {
 			continue
 		}
-		quartiles := [2]float64{sizes[len(sizes)/4], sizes[len(sizes)*3/4]}
+		size := func(e radix.Entry) float64 { return math.Abs(float64(numbers[e.Place])) }
+		quartiles := [2]float64{size(sizes[len(sizes)/4]), size(sizes[len(sizes)*3/4])}
+		if len(slices.CompactFunc(sizes, func(a, b radix.Entry) bool { return a.Key == b.Key })) < leastDistinct {
+			continue
+		}
 		if isLogarithm(d, c.Name) {
 			quartiles = [2]float64{kernel.Exp64(quartiles[0]) - 1, kernel.Exp64(quartiles[1]) - 1}
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/fathom-train/fathom/compute/radix"
 )
 
 // probe measures how much of a label's variation something leaves unexplained: how much the labels of records differ that
@@ -32,7 +34,8 @@ func newProbe(l *label, outcome coded) *probe {
 		p.y = append(p.y, float64(outcome.codes[r]))
 	}
 	if p.number {
-		p.y, p.limit = ranks(mapped(l.column, p.rows, number)), numberLeak
+		labels := mapped(l.column, p.rows, number)
+		p.y, p.limit = ranks(labels, ascending(labels)), numberLeak
 	}
 	for i := 1; i < len(p.y); i++ {
 		p.chance += p.distance(i-1, i) / float64(len(p.y)-1)
@@ -40,13 +43,34 @@ func newProbe(l *label, outcome coded) *probe {
 	return p
 }
 
-// ranks returns for each number the share of the different ones that are smaller. Missing ones come first.
-func ranks(numbers []float64) []float64 {
-	sorted := slices.CompactFunc(slices.Sorted(slices.Values(numbers)), func(a, b float64) bool { return cmp.Compare(a, b) == 0 })
-	all := make([]float64, len(numbers))
+// ascending returns the places of some numbers in their order. Missing ones come first, and equal ones as they stand.
+func ascending(numbers []float64) []int {
+	entries := make([]radix.Entry, len(numbers))
 	for i, v := range numbers {
-		at, _ := slices.BinarySearch(sorted, v)
-		all[i] = float64(at) / float64(len(sorted))
+		entries[i].Place = int32(i)
+		if !math.IsNaN(v) {
+			entries[i].Key = radix.Of64(v)
+		}
+	}
+	radix.Sort(entries)
+	order := make([]int, len(numbers))
+	for i, e := range entries {
+		order[i] = int(e.Place)
+	}
+	return order
+}
+
+// ranks returns for each number the share of the different ones that are smaller. order is the result of ascending.
+func ranks(numbers []float64, order []int) []float64 {
+	all, smaller := make([]float64, len(numbers)), 0.0
+	for i, at := range order {
+		if i > 0 && cmp.Compare(numbers[order[i-1]], numbers[at]) != 0 {
+			smaller++
+		}
+		all[at] = smaller
+	}
+	for i := range all {
+		all[i] /= smaller + 1
 	}
 	return all
 }
@@ -56,7 +80,7 @@ func (p *probe) distance(a, b int) float64 {
 	if p.number {
 		return float64(off * off)
 	}
-	return min(1, math.Abs(off))
+	return indicator(off != 0)
 }
 
 // share returns the unexplained share for the summed distance of some pairs. The margin keeps small tables, where a good
@@ -121,12 +145,15 @@ func (p *probe) clueOf(c *column) clue {
 	one.unexplained = p.byValue(one.cells, one.order)
 	if c.numeric() || one.time {
 		one.amounts = mapped(c, p.rows, c.amount)
-		slices.SortFunc(one.order, func(a, b int) int { return cmp.Or(cmp.Compare(one.amounts[a], one.amounts[b]), a-b) })
+		one.order = ascending(one.amounts)
 		one.unexplained = min(one.unexplained, p.byOrder(func(i int) float64 { return one.amounts[i] }))
 	}
 	if one.amounts != nil && one.cells.values > bins {
-		places := ranks(one.amounts)
-		one.cells = codedBy(len(places), func(i int) int { return int(places[i] * bins) })
+		cells := make([]int32, len(one.amounts))
+		for i, rank := range ranks(one.amounts, one.order) {
+			cells[i] = int32(rank * bins)
+		}
+		one.cells = recoded(cells, bins)
 	}
 	return one
 }

@@ -43,7 +43,11 @@ func (s *sample) categories(f field) coded {
 	c := f.of
 	return s.coded.get(reading{c, f.Part, f.TimeFormat}, func() coded {
 		codes := pick(c.codes, s.rows)
-		if slices.ContainsFunc(c.distinct, func(t string) bool { return f.text(t) != t }) {
+		merges := func(t string) bool {
+			read := f.text(t)
+			return read != t && (f.Part != "" || read == "" || c.counts[read] > 0)
+		}
+		if slices.ContainsFunc(c.distinct, merges) {
 			values := codedBy(len(c.distinct), func(i int) string { return f.text(c.distinct[i]) })
 			for i, code := range codes {
 				codes[i] = values.codes[code]

@@ -20,7 +20,7 @@ func (c *column) prose() bool {
 	first := c.distinct[:min(len(c.distinct), 10*enough)]
 	different, words := map[string]bool{}, 0
 	for _, t := range first {
-		for _, word := range firstWords(t) {
+		for _, word := range appendFirstWords(nil, t) {
 			different[word] = true
 			words++
 		}
@@ -45,7 +45,8 @@ func capitalized(text string) bool {
 	return len(letters) > 1 && unicode.IsUpper(letters[0]) && unicode.IsLower(letters[1])
 }
 
-func firstWords(text string) (words []string) {
+// appendFirstWords appends to an empty slice.
+func appendFirstWords(words []string, text string) []string {
 	for word := range dataset.Words(text) {
 		words = append(words, word)
 		if len(words) == wordsLooked {
@@ -67,16 +68,24 @@ const commonMax, commonTexts, countedTexts, wordBytes = 1000, 5, 10_000, 40
 
 // commonWords returns the words that most texts have, in descending order.
 func (c *column) commonWords() string {
-	texts := map[string]int{}
+	type tally struct{ texts, last int }
+	met := map[string]*tally{}
 	for code := 0; code < len(c.distinct); code += 1 + len(c.distinct)/countedTexts {
-		for _, word := range slices.Compact(slices.Sorted(dataset.Words(c.distinct[code]))) {
-			texts[word]++
+		for word := range dataset.Words(c.distinct[code]) {
+			of := met[word]
+			if of == nil {
+				of = &tally{last: -1}
+				met[word] = of
+			}
+			if of.last != code {
+				*of = tally{of.texts + 1, code}
+			}
 		}
 	}
-	maps.DeleteFunc(texts, func(word string, n int) bool {
-		return n < commonTexts || len(word) > wordBytes || strings.ContainsFunc(word, unicode.IsSpace)
+	maps.DeleteFunc(met, func(word string, of *tally) bool {
+		return of.texts < commonTexts || len(word) > wordBytes || strings.ContainsFunc(word, unicode.IsSpace)
 	})
-	words := slices.SortedFunc(maps.Keys(texts), func(a, b string) int { return cmp.Or(texts[b]-texts[a], strings.Compare(a, b)) })
+	words := slices.SortedFunc(maps.Keys(met), func(a, b string) int { return cmp.Or(met[b].texts-met[a].texts, strings.Compare(a, b)) })
 	return strings.Join(words[:min(len(words), commonMax)], " ")
 }
 
@@ -110,19 +119,26 @@ type lists struct {
 // words codes those of a text field.
 func (s *sample) words(f field) lists {
 	all, known := lists{starts: []int32{0}}, map[string]int32{}
-	coded := mapped(f.of, s.rows, func(text string) (codes []int32) {
-		for _, word := range firstWords(text) {
-			if _, ok := known[word]; !ok {
-				known[word] = int32(len(known))
+	var words []string
+	values := 0
+	coded := mapped(f.of, s.rows, func(text string) []int32 {
+		words = appendFirstWords(words[:0], text)
+		codes := make([]int32, len(words))
+		for i, word := range words {
+			code, ok := known[word]
+			if !ok {
+				code = int32(len(known))
+				known[word] = code
 			}
-			codes = append(codes, known[word])
+			codes[i] = code
 		}
 		return codes
 	})
 	for _, codes := range coded {
-		all.codes = append(all.codes, codes...)
-		all.starts = append(all.starts, int32(len(all.codes)))
+		values += len(codes)
+		all.starts = append(all.starts, int32(values))
 	}
+	all.codes = slices.Concat(coded...)
 	all.values = len(known)
 	return all
 }

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/fathom-train/fathom/compute/radix"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/worker/internal/radix"
 	"github.com/fathom-train/fathom/worker/internal/recommend/nearest"
 )
 

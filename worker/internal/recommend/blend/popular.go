@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/fathom-train/fathom/compute/kernel"
-	"github.com/fathom-train/fathom/worker/internal/radix"
+	"github.com/fathom-train/fathom/compute/radix"
 	"github.com/fathom-train/fathom/worker/internal/recommend/events"
 )
 

@@ -1,4 +1,4 @@
-// Package radix sorts the items of a large catalog several times as fast as comparisons do.
+// Package radix sorts thousands of numbers several times as fast as comparisons do.
 package radix
 
 import "math"
@@ -14,7 +14,14 @@ func Sort(all []Entry) {
 	const bits, digits = 11, 1 << 11
 	from := all
 	to := make([]Entry, len(all))
-	for shift := 0; shift < 64; shift += bits { // an even number of passes, so the result is in all
+	var differing uint64
+	for _, e := range all {
+		differing |= e.Key ^ all[0].Key
+	}
+	for shift := 0; shift < 64; shift += bits {
+		if differing>>shift%digits == 0 {
+			continue
+		}
 		var starts [digits + 1]int
 		for _, e := range from {
 			starts[e.Key>>shift%digits+1]++
@@ -29,6 +36,7 @@ func Sort(all []Entry) {
 		}
 		from, to = to, from
 	}
+	copy(all, from)
 }
 
 // Of64 returns a key that is in the order of the numbers, none of which may be NaN. Both zeros have one key.
