@@ -111,9 +111,15 @@ func binMisfit(f job.Field) func([]float32) string {
 		// Numbers at an edge are left out, so that a frequent one, such as 0, cannot hide what became of the others.
 		last, counts, n := len(f.Edges)-1, make([]float64, len(f.Edges)+1), 0.0
 		for _, x := range numbers {
-			if above, atEdge := slices.BinarySearch(f.Edges, x); !atEdge {
-				counts[above], n = counts[above]+1, n+1
+			at := derive.Bin(f.Edges, x)
+			if x == f.Edges[at] {
+				continue
 			}
+			if x > f.Edges[at] {
+				at++
+			}
+			counts[at]++
+			n++
 		}
 		percent := 100 / float64(len(numbers))
 		if outside := counts[0] + counts[last+1]; outside >= max(driftNumbers, driftShare*n) {

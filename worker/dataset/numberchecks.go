@@ -86,7 +86,7 @@ func firstOf(vector []float32) float32 {
 }
 
 // numberOf returns that of a record in a RawSample, or NaN.
-func (c NumberCheck) numberOf(b *Batch, r int) float32 {
+func (c *NumberCheck) numberOf(b *Batch, r int) float32 {
 	if c.field < 0 {
 		return firstOf(b.DenseOf(r, r+1)[c.at:][:c.size])
 	}
@@ -98,6 +98,11 @@ func (c NumberCheck) numberOf(b *Batch, r int) float32 {
 
 // InSample returns the numbers of a RawSample, with NaN for missing ones.
 func (c NumberCheck) InSample(sample []*Batch) (numbers []float32) {
+	records := 0
+	for _, b := range sample {
+		records += b.N
+	}
+	numbers = slices.Grow(numbers, records)
 	for _, b := range sample {
 		for r := range b.N {
 			numbers = append(numbers, c.numberOf(b, r))

@@ -10,7 +10,6 @@ import (
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
@@ -137,7 +136,7 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 			for r := 0; r+1 < out.raw.N; r += 2 {
 				half = append(half, r+int(random.Below(uint64(i), uint64(r), 2)))
 			}
-			out.raw, out.Whole = *out.pick(half, nil, ""), false
+			out.raw, out.Whole = out.Subset(half).raw, false
 		}
 		return nil
 	})
@@ -207,22 +206,27 @@ func (s *Sample) All() *Batch {
 }
 
 // Subset returns a sample of some of the records. They lie close together in it, so it is quicker to read many times.
-func (s *Sample) Subset(rows []int) *Sample { return &Sample{set: s.set, raw: *s.pick(rows, nil, "")} }
+func (s *Sample) Subset(rows []int) *Sample {
+	some := &Sample{set: s.set}
+	s.pick(&some.raw, rows, nil, "")
+	return some
+}
 
 // Batch returns some of the records as the model sees them.
-func (s *Sample) Batch(rows []int) *Batch { return s.Mixed(rows, nil, "") }
+func (s *Sample) Batch(rows []int) *Batch { return s.Mixed(nil, rows, nil, "") }
 
 // Mixed is Batch, but record rows[i] has the value that record donors[i] has in a column. All fields that depend on the column
-// follow, crosses too.
-func (s *Sample) Mixed(rows, donors []int, column string) *Batch {
-	b := s.pick(rows, donors, column)
+// follow, crosses too. The result is in the memory of reused, unless that is nil.
+func (s *Sample) Mixed(reused *Batch, rows, donors []int, column string) *Batch {
+	b := cmp.Or(reused, new(Batch))
+	s.pick(b, rows, donors, column)
 	s.set.derived.Apply(b)
 	s.set.numbers.Apply(b)
 	return b
 }
 
-func (s *Sample) pick(rows, donors []int, column string) *Batch {
-	from, to := &s.raw, new(Batch)
+func (s *Sample) pick(to *Batch, rows, donors []int, column string) {
+	from := &s.raw
 	reserve(to, len(rows), len(from.Keys), from.N)
 	block.Reset(to, len(rows), from.Fields)
 	var donated []int
@@ -243,13 +247,12 @@ func (s *Sample) pick(rows, donors []int, column string) *Batch {
 			}
 		}
 	}
-	return to
 }
 
 // reserve makes room in an empty batch for n records like some that have so many values. With lists, it would grow several times.
 func reserve(b *Batch, n, values, records int) {
 	most := min(n*values/max(1, records), sampleValues)
 	most += most / 32
-	b.Keys = huge.Make[shard.Key](most)[:0]
-	b.Weights = huge.Make[float32](most)[:0]
+	b.Keys = huge.Room(b.Keys, most)
+	b.Weights = huge.Room(b.Weights, most)
 }

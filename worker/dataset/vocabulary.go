@@ -121,23 +121,23 @@ func addBlock(fields []fieldVocabulary, split string, b *block.Block) {
 
 // measure notes the largest number or weight of a field.
 func (f *fieldVocabulary) measure(b *block.Block, at int) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	note := func(weights []float32) {
-		for _, w := range weights {
-			f.largest = max(f.largest, float32(math.Abs(float64(w))))
-		}
-	}
+	var largest uint32 // the bits of sizes are in their order, and cheaper to compare
+	note := func(w float32) { largest = max(largest, math.Float32bits(w)&^(1<<31)) }
 	if b.Index == nil {
 		for r := range b.Rows {
 			lo, hi := b.Span(r, at)
-			note(b.Weights[lo:hi])
+			for _, w := range b.Weights[lo:hi] {
+				note(w)
+			}
 		}
 	} else if i := slices.Index(b.Weighted, int32(at)); i >= 0 {
 		for ; i < len(b.Weights); i += len(b.Weighted) {
-			note(b.Weights[i : i+1])
+			note(b.Weights[i])
 		}
 	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.largest = max(f.largest, math.Float32frombits(largest))
 }
 
 // count counts the training records of a unit that have no value of the field.

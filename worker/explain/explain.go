@@ -220,20 +220,25 @@ func (l *baseline) chance(ctx context.Context, m *probe.Model, s *dataset.Sample
 		return report.Scores{}, err
 	}
 	var predictions, weights []float32
+	var c coded
 	for _, b := range batches {
-		predictions = l.predict(predictions, l.code(b))
+		l.code(&c, b)
+		predictions = l.predict(predictions, c)
 		weights = append(weights, b.Samples...)
 	}
 	own := probe.NewScore(m.Job.Head(), predictions, s.Labels(), weights...)
 	return report.Scores{AUC: chanceErrors * own.AUCError(ofModel), LogLoss: chanceErrors * own.LogLossError(ofModel)}, nil
 }
 
-// mixed is dataset.Sample.Mixed in pieces. Several goroutines may call it.
+// spare has batches that have been scored. New memory costs more than filling them.
+var spare = sync.Pool{New: func() any { return new(dataset.Batch) }}
+
+// mixed is dataset.Sample.Mixed in pieces, which the caller may put into spare. Several goroutines may call it.
 func mixed(s *dataset.Sample, rows, donors []int, column string) []*dataset.Batch {
 	n := (len(rows) + probe.PieceRows - 1) / probe.PieceRows
 	pieces, _ := parallel.Map(n, parallel.Threads(), func(i int) (*dataset.Batch, error) { // it cannot fail
 		lo, hi := i*probe.PieceRows, min((i+1)*probe.PieceRows, len(rows))
-		return s.Mixed(rows[lo:hi], donors[lo:hi], column), nil
+		return s.Mixed(spare.Get().(*dataset.Batch), rows[lo:hi], donors[lo:hi], column), nil
 	})
 	return pieces
 }

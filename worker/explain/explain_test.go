@@ -111,7 +111,7 @@ func TestCrossesFollowAShuffledColumn(t *testing.T) {
 	s := sample(t, sampler(t, 0, job.Field{Name: "user"}, job.Field{Name: "shop"}, job.Field{Name: "again", Column: "user"},
 		job.Field{Name: "both", Cross: []string{"user", "shop"}}), "valid", 2000, 2000)
 	own, other := s.Batch([]int{0}).Keys, s.Batch([]int{1}).Keys
-	got := s.Mixed([]int{0}, []int{1}, "user").Keys
+	got := s.Mixed(nil, []int{0}, []int{1}, "user").Keys
 	if !slices.Equal(got[:3], append(other[:1:1], own[1], other[2])) || got[3] == own[3] || got[3] == other[3] {
 		t.Errorf("%v with the user of %v is %v", own, other, got)
 	}

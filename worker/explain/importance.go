@@ -43,9 +43,19 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 		return nil, err
 	}
 	all := &report.Importance{Method: "permutation", Metric: before.Metric(), Split: split, Samples: uint64(len(rows))}
-	all.Features, err = probe.Importances(ctx, m, m.Artifact, len(columns), runtime.GOMAXPROCS(0),
-		func(i int) []*dataset.Batch { return mixed(s, rows, donors, columns[i]) },
-		func(i int, after *probe.Score) report.Feature { return featureOf(columns[i], before, after) })
+	batches := make([][]*dataset.Batch, len(columns))
+	shuffle := func(i int) []*dataset.Batch {
+		batches[i] = mixed(s, rows, donors, columns[i])
+		return batches[i]
+	}
+	judge := func(i int, after *probe.Score) report.Feature {
+		for _, b := range batches[i] {
+			spare.Put(b)
+		}
+		batches[i] = nil
+		return featureOf(columns[i], before, after)
+	}
+	all.Features, err = probe.Importances(ctx, m, m.Artifact, len(columns), runtime.GOMAXPROCS(0), shuffle, judge)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/compute/linear"
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/huge"
 	"github.com/fathom-train/fathom/worker/internal/numbering"
 )
 
@@ -34,7 +35,7 @@ type baseline struct {
 }
 
 func newBaseline(b *dataset.Batch) *baseline {
-	l, codes := &baseline{}, make([]int32, len(b.Keys))
+	l, codes := &baseline{}, huge.Make[int32](len(b.Keys))
 	for i, k := range b.Keys {
 		codes[i] = 1 + l.feature.Add(k)
 	}
@@ -100,12 +101,13 @@ type coded struct {
 	codes []int32
 }
 
-func (l *baseline) code(b *dataset.Batch) coded {
-	codes := make([]int32, len(b.Keys))
-	for i, k := range b.Keys {
-		codes[i] = 1 + l.feature.Find(k)
+// code sets c to a batch, in the memory of its codes.
+func (l *baseline) code(c *coded, b *dataset.Batch) {
+	c.Batch = b
+	c.codes = slices.Grow(c.codes[:0], len(c.Keys))[:len(c.Keys)]
+	for i, k := range c.Keys {
+		c.codes[i] = 1 + l.feature.Find(k)
 	}
-	return coded{b, codes}
 }
 
 // scorer returns a function that scores some records of a sample with the weights of that moment.
@@ -113,11 +115,11 @@ func (l *baseline) scorer(ctx context.Context, s *dataset.Sample, rows []int) fu
 	pieces := slices.Collect(slices.Chunk(rows, codedRows))
 	kept := make([]coded, len(pieces))
 	return func() (eval.Result, error) {
-		return l.measure(ctx, len(pieces), func(i int) coded {
+		return l.measure(ctx, len(pieces), func(i int, c *coded) {
 			if kept[i].Batch == nil {
-				kept[i] = l.code(s.Batch(pieces[i]))
+				l.code(&kept[i], s.Batch(pieces[i]))
 			}
-			return kept[i]
+			*c = kept[i]
 		})
 	}
 }
@@ -125,19 +127,23 @@ func (l *baseline) scorer(ctx context.Context, s *dataset.Sample, rows []int) fu
 // scoreAll scores a sample once.
 func (l *baseline) scoreAll(ctx context.Context, s *dataset.Sample) (eval.Result, error) {
 	pieces := slices.Collect(slices.Chunk(numbering.UpTo(len(s.Labels())), codedRows))
-	return l.measure(ctx, len(pieces), func(i int) coded { return l.code(s.Batch(pieces[i])) })
+	return l.measure(ctx, len(pieces), func(i int, c *coded) { l.code(c, s.Mixed(c.Batch, pieces[i], nil, "")) })
 }
 
 // measure gets and scores n pieces side by side.
-func (l *baseline) measure(ctx context.Context, n int, piece func(i int) coded) (eval.Result, error) {
+func (l *baseline) measure(ctx context.Context, n int, piece func(i int, c *coded)) (eval.Result, error) {
+	type scored struct {
+		coded
+		predictions []float32
+	}
 	all := &eval.Accumulator{}
-	err := parallel.InOrder(ctx, n, parallel.Cores(codedThreads), func(_ context.Context, _, i int, p *Scored) error {
-		c := piece(i)
-		p.Batch, p.Predictions = c.Batch, l.predict(p.Predictions[:0], c)
+	err := parallel.InOrder(ctx, n, parallel.Cores(codedThreads), func(_ context.Context, _, i int, p *scored) error {
+		piece(i, &p.coded)
+		p.predictions = l.predict(p.predictions[:0], p.coded)
 		return nil
-	}, func(_ int, p *Scored) error {
+	}, func(_ int, p *scored) error {
 		for r, label := range p.Labels {
-			all.AddWeighted(p.Predictions[r], label, p.Weight(r), nil)
+			all.AddWeighted(p.predictions[r], label, p.Weight(r), nil)
 		}
 		return nil
 	})
@@ -148,8 +154,10 @@ func (l *baseline) measure(ctx context.Context, n int, piece func(i int) coded) 
 func (l *baseline) predict(to []float32, b coded) []float32 {
 	for r := range b.N {
 		z := float64(l.bias[0])
-		for i := b.Offsets[r*b.Fields]; i < b.Offsets[(r+1)*b.Fields]; i++ {
-			z += float64(l.weights[b.codes[i]] * b.Weights[i])
+		lo, hi := b.Offsets[r*b.Fields], b.Offsets[(r+1)*b.Fields]
+		values := b.Weights[lo:hi]
+		for i, code := range b.codes[lo:hi] {
+			z += float64(l.weights[code] * values[i])
 		}
 		to = append(to, float32(sigmoid(z)))
 	}

@@ -289,7 +289,7 @@ func (g *Segments) addRows(ctx context.Context, scorer *network.Scorer, sample *
 		if err != nil {
 			return err
 		}
-		p.Batch, p.Lookup = sample.Batch(pieces[i]), new(network.Lookup)
+		p.Batch, p.Lookup = sample.Mixed(p.Batch, pieces[i], nil, ""), new(network.Lookup)
 		scores, err := own.Score(ctx, &request.Records{Batch: *p.Batch})
 		p.Predictions = append(p.Predictions[:0], scores...)
 		return cmp.Or(err, g.Unknown.Look(p.Batch, p.Lookup))

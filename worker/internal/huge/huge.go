@@ -18,6 +18,14 @@ func Make[T any](n int) []T {
 	return values
 }
 
+// Room returns an empty slice with room for n values without pointers, in the memory of another one if that suffices.
+func Room[T any](values []T, n int) []T {
+	if n <= cap(values) {
+		return values[:0]
+	}
+	return Make[T](max(n, cap(values)+cap(values)/4))[:0]
+}
+
 // Populate has the system provide the pages of a slice now, so that its first writer need not wait for them. It changes no value.
 func Populate[T any](values []T) {
 	for pages := range slices.Chunk(pagesOf(values), page) { // a long call would keep others from mapping memory

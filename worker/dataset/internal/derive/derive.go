@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
+	"github.com/fathom-train/fathom/worker/internal/huge"
 )
 
 // Plan has the fields of a model, in their order. It is safe for concurrent use.
@@ -117,8 +118,8 @@ func (m *Member) Bins() int { return m.bins }
 // Unchanged reports whether the field is a raw one as it was read.
 func (f *Field) Unchanged() bool { return f.From >= 0 && len(f.edges) == 0 && f.deviation == 0 }
 
-// bin returns the last edge that is not above x, or the first one.
-func bin(edges []float32, x float32) (at int) {
+// Bin returns the last edge that is not above x, or the first one.
+func Bin(edges []float32, x float32) (at int) {
 	for n := len(edges); n > 1; n -= n >> 1 {
 		above := 0 // without a branch, which would be mispredicted half of the time
 		if edges[at+n>>1] <= x {
@@ -133,7 +134,7 @@ func bin(edges []float32, x float32) (at int) {
 func (f *Field) Append(keys []shard.Key, weights []float32, k shard.Key, x float32) ([]shard.Key, []float32) {
 	var ownKeys [3]shard.Key
 	var ownWeights [3]float32
-	n := f.put(ownKeys[:], ownWeights[:], k, x, bin(f.edges, x))
+	n := f.put(ownKeys[:], ownWeights[:], k, x, Bin(f.edges, x))
 	return append(keys, ownKeys[:n]...), append(weights, ownWeights[:n]...)
 }
 
@@ -175,7 +176,7 @@ func Mix(cross, member shard.Key) shard.Key { return shard.Hasher(cross).Mixed(u
 // Key returns what a member adds to a cross, from its raw keys and its number if it has one. A list counts as a whole, in any order.
 func (m *Member) Key(keys []shard.Key, x float32) (sum shard.Key) {
 	if m.bins > 0 && keys[0] != m.missing {
-		return m.keys[bin(m.starts, x)]
+		return m.keys[Bin(m.starts, x)]
 	}
 	for _, k := range keys {
 		sum += k
@@ -205,7 +206,7 @@ func (p *Plan) setPeriods(b *block.Batch) {
 		at, edges := b.Offsets[r*b.Fields+p.clock.From], p.clock.edges
 		period := uint8(0)
 		if time := b.Weights[at]; b.Keys[at] != p.clock.missing && time <= edges[len(edges)-1] {
-			period = embedding.Period + uint8(bin(edges, time)*embedding.Folds/len(edges))
+			period = embedding.Period + uint8(Bin(edges, time)*embedding.Folds/len(edges))
 		} else if b.Keys[at] != p.clock.missing && p.foldSpan > 0 { // no request sees the counts of its own day
 			period = 1 + uint8(math.Mod(math.Abs(float64(time))/p.foldSpan, embedding.Folds))
 		}
@@ -224,8 +225,8 @@ func FoldOf(period uint8) uint8 {
 // Write sets the keys, weights and offsets of one batch to those that Apply would give another, which stays as it is.
 func (p *Plan) Write(to, b *block.Batch) {
 	most := len(b.Keys) + b.N*p.added
-	keys, weights := slices.Grow(to.Keys[:0], most)[:most], slices.Grow(to.Weights[:0], most)[:most]
-	offsets := slices.Grow(to.Offsets[:0], b.N*len(p.Fields)+1)[:b.N*len(p.Fields)+1]
+	keys, weights := huge.Room(to.Keys, most)[:most], huge.Room(to.Weights, most)[:most]
+	offsets := huge.Room(to.Offsets, b.N*len(p.Fields)+1)[:b.N*len(p.Fields)+1]
 	offsets[0] = 0
 	n, rawKeys, rawWeights := 0, b.Keys, b.Weights[:len(b.Keys)]
 	var room [64][binRows]int32
@@ -297,7 +298,7 @@ func (p *Plan) findBins(bins [][binRows]int32, b *block.Batch, first int) {
 	}
 }
 
-// binAll is bin for several numbers.
+// binAll is Bin for several numbers.
 func binAll(bins *[binRows]int32, edges []float32, numbers *[binRows]float32) {
 	clear(bins[:])
 	for n := len(edges); n > 1; n -= n >> 1 {

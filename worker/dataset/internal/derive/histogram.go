@@ -32,10 +32,9 @@ func (h *Histogram) Add(x float32, times int64) {
 	if x == 0 {
 		x = 0 // not -0
 	}
-	if len(h.Cells) == 0 {
+	if len(h.Cells) == 0 || x > h.Largest { // max would wait for the number before, because it looks for NaN
 		h.Largest = x
 	}
-	h.Largest = max(h.Largest, x)
 	if 2*len(h.Cells) >= len(h.places) {
 		h.places = make([]int32, 2<<bits.Len(uint(len(h.Cells))))
 		h.raise(h.Level)
@@ -60,7 +59,9 @@ func (h *Histogram) put(c Cell) {
 			return
 		}
 		if to := &h.Cells[*place-1]; math.Float32bits(to.Least)>>h.Level == key {
-			to.Least = min(to.Least, c.Least)
+			if c.Least < to.Least {
+				to.Least = c.Least
+			}
 			to.Count += c.Count
 			return
 		}

@@ -108,6 +108,13 @@ func (c *Column) addTo(hashes []uint64, salt, step uint64) {
 		d.mixed = mixed
 		return
 	}
+	if c.dict != nil && c.Weights != nil { // rows of the same code may differ in their weights
+		keys, weights := c.dict.col.Keys, c.Weights[:len(hashes)]
+		for r, code := range c.codes[:len(hashes)] {
+			hashes[r] += mix(salt+uint64(keys[code]), uint64(math.Float32bits(weights[r])))
+		}
+		return
+	}
 	for r := range hashes {
 		salt := salt
 		for at, end := c.Span(r); at < end; at++ {
