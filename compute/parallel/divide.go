@@ -6,7 +6,12 @@ import "sync"
 const partElements = 1 << 15
 
 // Parts returns among how many goroutines to divide a pass over the given number of elements.
-func Parts(elements int) int { return max(1, min(Threads(), elements/partElements)) }
+func Parts(elements int) int { return PartsOf(1, elements) }
+
+// PartsOf is Parts for a pass that works for several occupants of the thread budget, and so gets all their shares.
+func PartsOf(occupants, elements int) int {
+	return max(1, min(AllThreads(), occupants*Threads(), elements/partElements))
+}
 
 // Divide cuts [0, n) into up to the given number of equal parts, calls f for them side by side, and waits.
 // f gets its work as an argument, because a closure would be allocated.

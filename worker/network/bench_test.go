@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -195,10 +196,11 @@ func TestComputeDoesNotAllocateOnceWarm(t *testing.T) {
 		if err := benchCluster(t, j).Pull(context.Background(), 0, s.Request(), s.Dense); err != nil {
 			t.Fatal(err)
 		}
+		group := []*Slot{s}
 		step := func() {
-			tr.Find(s)
-			tr.readCommon(s)
-			if err := tr.Compute(context.Background(), s); err != nil {
+			tr.Find(group...)
+			tr.PrepareTraining(group...)
+			if err := cmp.Or(tr.Compute(context.Background(), s), tr.SumRows(context.Background(), group...)); err != nil {
 				t.Fatal(err)
 			}
 		}

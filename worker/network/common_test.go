@@ -55,7 +55,7 @@ func TestCommonRowStandsInForValuesWithoutOne(t *testing.T) {
 				tr.dInput[c][i] = float32(1+i+c) / 4
 			}
 		}
-		s.clearGradients()
+		tr.clearGradients(s)
 		tr.scatter(s)
 		common := map[shard.Key]uint32{shard.NewHasher("a").Common(): 2, shard.NewHasher("b").Common(): 2}
 		for i := range s.tables {

@@ -8,8 +8,8 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// Compute runs the model forward and backward and leaves the gradients of the
-// mean loss of the global batch in the slot.
+// Compute runs the model forward and backward and leaves the gradients of the mean loss of the global batch in the slot. Those of
+// the embedding rows are complete after SumRows.
 func (net *Network) Compute(ctx context.Context, s *Slot) error {
 	if net.separate != nil && s.Data.N > 0 {
 		inOrder := net.computePieces
@@ -20,7 +20,12 @@ func (net *Network) Compute(ctx context.Context, s *Slot) error {
 			return nil
 		}
 	}
-	s.clearGradients()
+	return net.computeWhole(ctx, s)
+}
+
+// computeWhole is Compute for all samples of a lane at once.
+func (net *Network) computeWhole(ctx context.Context, s *Slot) error {
+	net.clearGradients(s)
 	if s.Data.N == 0 { // more lanes than samples in the last batch of an epoch
 		s.LossSum = 0
 		for _, d := range s.DDense {

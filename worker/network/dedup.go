@@ -18,7 +18,8 @@ type dedup struct {
 
 	slots   []int32     // open addressing: place in first, 0 = free
 	first   []shard.Key // unique keys in order of first occurrence, from 1
-	entries []entry     // the same with their places
+	met     []uint32    // occurrences, by place in first
+	entries []entry     // the keys of first with their places
 	sorter  keySorter
 	place   []int32 // place in Keys, by place in first
 }
@@ -31,7 +32,9 @@ type entry struct {
 
 // Build finds the different keys among keys.
 func (d *dedup) Build(keys []shard.Key) {
-	d.collect(keys)
+	d.begin(len(d.first))
+	d.Index = Grow(d.Index, len(keys))
+	d.collect(d.Index, keys)
 	n := len(d.first) - 1
 	d.entries = Grow(d.entries, n)
 	for i, k := range d.first[1:] {
@@ -40,47 +43,48 @@ func (d *dedup) Build(keys []shard.Key) {
 	d.Keys, d.Counts, d.place = Grow(d.Keys, n), Grow(d.Counts, n), Grow(d.place, 1+n)
 	for at, e := range d.sorter.sort(d.entries) {
 		d.Keys[at] = e.key
+		d.Counts[at] = d.met[e.at]
 		d.place[e.at] = int32(at)
 	}
-	clear(d.Counts)
-	place, counts := d.place, d.Counts
+	place := d.place
 	for o, i := range d.Index {
-		at := place[i]
-		d.Index[o] = at
-		counts[at]++
+		d.Index[o] = place[i]
 	}
 }
 
 // minSlots is the size of an empty table.
 const minSlots = 1 << 10
 
-// collect numbers the different keys in order of first occurrence. The table
-// keeps the size the last batch needed, so that it stays in the cache: most
-// keys of a batch are repeated. It grows when it is a quarter full.
-func (d *dedup) collect(keys []shard.Key) {
-	if d.slots == nil {
-		d.slots = make([]int32, minSlots)
-	} else if len(d.first)*16 < len(d.slots) && len(d.slots) > minSlots {
-		d.slots = d.slots[:len(d.slots)/2]
-	}
+// begin empties the hash table, and sizes it for an expected number of different keys. Most keys of a batch are repeated, so a
+// table for all occurrences would not stay in the cache.
+func (d *dedup) begin(expected int) {
+	d.slots = Grow(d.slots, max(minSlots, 4<<bits.Len(uint(expected))))
 	clear(d.slots)
 	d.first = append(d.first[:0], 0)
-	d.Index = Grow(d.Index, len(keys))
-	for index := d.Index; len(keys) > 0; {
+	d.met = append(d.met[:0], 0)
+}
+
+// collect numbers the different keys from 1 in order of first occurrence, counts them, and writes the number of each
+// occurrence to index. Further calls go on with the same numbers. The table grows when it is a quarter full.
+func (d *dedup) collect(index []int32, keys []shard.Key) {
+	for len(keys) > 0 {
 		if 4*len(d.first) > len(d.slots) {
 			d.enlarge()
 		}
-		n := min(len(keys), minSlots/4)
-		d.first = slices.Grow(d.first, n)
-		d.first = d.first[:number(index[:n], keys[:n], d.slots, d.first[:cap(d.first)], int32(len(d.first)))]
+		n, known := min(len(keys), minSlots/4), len(d.first)
+		d.first = slices.Grow(d.first, n)[:known+n]
+		d.met = slices.Grow(d.met, n)[:known+n]
+		clear(d.met[known:])
+		known = int(number(index[:n], keys[:n], d.slots, d.first, d.met, int32(known)))
+		d.first, d.met = d.first[:known], d.met[:known]
 		keys, index = keys[n:], index[n:]
 	}
 }
 
 // number is collect for keys that the table has room for, and returns the next number. No processor foresees which keys
 // are new, so the loop does the same for all, and branches only on a collision.
-func number(index []int32, keys []shard.Key, slots []int32, first []shard.Key, next int32) int32 {
-	index = index[:len(keys)]
+func number(index []int32, keys []shard.Key, slots []int32, first []shard.Key, met []uint32, next int32) int32 {
+	index, met = index[:len(keys)], met[:len(first)]
 	for o, k := range keys {
 		for at := slotOf(k); ; at++ {
 			slot := &slots[at&uint64(len(slots)-1)]
@@ -89,6 +93,7 @@ func number(index []int32, keys []shard.Key, slots []int32, first []shard.Key, n
 			if (first[i]^k)&^shard.Key(free) == 0 {
 				i |= next & free
 				*slot, index[o], first[next] = i, i, k
+				met[i]++
 				next -= free
 				break
 			}

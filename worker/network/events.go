@@ -3,7 +3,6 @@ package network
 import (
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/shard"
@@ -40,16 +39,6 @@ func padEmpty(b *dataset.Batch) {
 			b.Keys[end] = b.Keys[o]
 			b.Weights[end] = b.Weights[o]
 		}
-	}
-}
-
-// numberEvents appends the words of the events.
-func (x *index) numberEvents(n *indexer, events *embedding.Events, f *fieldTables) {
-	for i, track := range f.tracks {
-		n.number(events.TrackKeys(i), track.Field)
-	}
-	for o := len(x.words); o < len(n.numbers); o++ {
-		x.words = append(x.words, uint32(o)<<1)
 	}
 }
 

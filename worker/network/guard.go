@@ -75,6 +75,14 @@ func (net *Network) guardGradients(ctx context.Context, s *Slot) error {
 			return net.blame(ctx, s, fmt.Sprintf("a gradient of tensor %q", net.names[i]), float64(x), net.input, false, nil)
 		}
 	}
+	if net.lines != nil { // SumRows checks the rows
+		return nil
+	}
+	return net.guardRows(ctx, s)
+}
+
+// guardRows is guardGradients for the embedding rows of the lane that was computed last.
+func (net *Network) guardRows(ctx context.Context, s *Slot) error {
 	for i := range s.tables {
 		if x, ok := unusable(s.tables[i].grads); ok {
 			return net.blame(ctx, s, fmt.Sprintf("a gradient of table %q", net.Plan.Tables[i].Name), float64(x), net.dInput, true, nil)

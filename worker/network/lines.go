@@ -2,6 +2,7 @@ package network
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -12,7 +13,7 @@ import (
 // This example has two samples with the fields user and tags, and rows of a first-order weight and 20 dimensions.
 //
 //	samples   user=u1 tags=a,b | user=u2 tags=b
-//	numbers   u1=0  u2=1  a=2  b=3           each different value of the lane, by table and key (index.go)
+//	numbers   u1=0  u2=1  a=2  b=3           each different value of the group, by table and key (index.go)
 //	words     1  5  6 | 3  7                 twice the number, plus 1 where a field begins
 //	lines     u1=0  u2=1  a=2  b=3           the rows that these values read; they differ if a value has none of its own
 //	strips    weight and dimensions 0 to 15  what one pass of a kernel moves of every line
@@ -21,15 +22,13 @@ import (
 //
 // A line is thus a copy of a row, and not a cache line of the processor, although one of its strips is as large as that.
 
-// lines has the rows of an indexed slot, from all tables, as the kernels take them.
+// lines moves the rows of an indexed slot between its lines and the model, on behalf of one thread.
 type lines struct {
 	slot    *Slot
 	columns []model.Column
 	// strips cut a row into what one pass of a kernel moves. The default rows need a single one.
 	strips []strip
 	fields *fieldTables
-	// rows is the number of lines with a row. Each field has a line of zeros behind them, for the case that it has no rows.
-	rows int
 	// words are those of the slot's index, with lines in place of values. renumbered is memory for them.
 	words, renumbered []uint32
 	// unused takes the scalars of strips that have none.
@@ -40,9 +39,10 @@ type lines struct {
 
 // strip is up to kernel.Line numbers of a column, and perhaps a column of one number.
 type strip struct {
-	column, inColumn, inRow int
-	scalar, scalarInRow     int // the column is -1 if there is none
-	values, grads           kernel.Lines
+	column, inColumn, inRow, width int
+	scalar, scalarInRow            int // the column is -1 if there is none
+	// values are the lines of the current slot's group, and grads the slot's own gradients of them.
+	values, grads kernel.Lines
 }
 
 func newLines(columns []model.Column, plan *embedding.Plan) *lines {
@@ -57,8 +57,7 @@ func newLines(columns []model.Column, plan *embedding.Plan) *lines {
 			scalarInRow = inRow
 		}
 		for at := 0; c != scalar && at < column.Width; at += kernel.Line {
-			empty := kernel.Lines{Width: min(kernel.Line, column.Width-at)}
-			l.strips = append(l.strips, strip{column: c, inColumn: at, inRow: inRow + at, scalar: -1, values: empty, grads: empty})
+			l.strips = append(l.strips, strip{column: c, inColumn: at, inRow: inRow + at, width: min(kernel.Line, column.Width-at), scalar: -1})
 		}
 		inRow += column.Width
 	}
@@ -67,7 +66,7 @@ func newLines(columns []model.Column, plan *embedding.Plan) *lines {
 	return l
 }
 
-// load takes the rows that a slot's samples read.
+// load turns to a slot, whose group has its lines.
 func (l *lines) load(s *Slot) {
 	l.slot = s
 	l.words = s.index.words
@@ -76,73 +75,31 @@ func (l *lines) load(s *Slot) {
 		l.words = l.renumbered
 	}
 	l.unused = Grow(l.unused, s.Data.N*s.Data.Fields)
-	l.rows = 0
-	for i := range s.tables {
-		l.rows += len(s.tables[i].unique.Keys)
-	}
 	for i := range l.strips {
-		zeroLines(&l.strips[i].values, l.rows, l.rows+s.Data.Fields)
-	}
-	parallel.Divide(l.parts(l.rows), l.rows, l, (*lines).loadRows)
-}
-
-// eachTable calls f for the rows [from, to) of each table that are among the lines [lo, hi), with the first of their lines.
-func (l *lines) eachTable(lo, hi int, f func(r *tableRows, from, to, line int)) {
-	first := 0
-	for i := range l.slot.tables {
-		r := &l.slot.tables[i]
-		if from, to := max(0, lo-first), min(len(r.unique.Keys), hi-first); from < to {
-			f(r, from, to, first+from)
-		}
-		first += len(r.unique.Keys)
+		l.strips[i].values = s.first.lines[i]
 	}
 }
 
-func (l *lines) loadRows(lo, hi int) {
-	l.eachTable(lo, hi, func(r *tableRows, from, to, line int) {
-		for i := range l.strips {
-			st := &l.strips[i]
-			st.values.Load(line, st.in(r.values[from*r.width:to*r.width], r.width))
-		}
-	})
-}
-
-// in is the strip's part of some rows.
-func (st *strip) in(rows []float32, width int) kernel.Strided {
-	part := kernel.Strided{Rows: rows, Stride: width, Vector: st.inRow, Scalar: -1}
-	if st.scalar >= 0 {
-		part.Scalar = st.scalarInRow
-	}
-	return part
-}
+// gradientLines has the memory for Slot.dLines, which only the lanes that are being computed need.
+var gradientLines = sync.Pool{New: func() any { return new([]kernel.Lines) }}
 
 // clearGradients comes before the first scatter.
 func (l *lines) clearGradients() {
+	s := l.slot
+	if s.dLines == nil {
+		s.dLines = gradientLines.Get().(*[]kernel.Lines)
+	}
+	*s.dLines = Grow(*s.dLines, len(l.strips))
 	for i := range l.strips {
-		zeroLines(&l.strips[i].grads, 0, len(l.strips[i].values.Scalars))
+		st, grads := &l.strips[i], &(*s.dLines)[i]
+		st.zeroLines(grads, 0, len(st.values.Scalars))
+		st.grads = *grads
 	}
 }
 
-// store sets the gradients of the rows that load has taken.
-func (l *lines) store() {
-	for i := range l.slot.tables {
-		r := &l.slot.tables[i]
-		r.grads = Grow(r.grads, len(r.values))
-	}
-	parallel.Divide(l.parts(l.rows), l.rows, l, (*lines).storeRows)
-}
-
-func (l *lines) storeRows(lo, hi int) {
-	l.eachTable(lo, hi, func(r *tableRows, from, to, line int) {
-		for i := range l.strips {
-			st := &l.strips[i]
-			st.grads.Store(line, st.in(r.grads[from*r.width:to*r.width], r.width))
-		}
-	})
-}
-
-// zeroLines makes room for n lines, and clears those from the first on.
-func zeroLines(l *kernel.Lines, first, n int) {
+// zeroLines makes room for n lines of the strip, and clears those from the first on.
+func (st *strip) zeroLines(l *kernel.Lines, first, n int) {
+	l.Width = st.width
 	l.Vectors = Grow(l.Vectors, n*kernel.Line)
 	l.Scalars = Grow(l.Scalars, n)
 	clear(l.Vectors[first*kernel.Line:])
@@ -190,10 +147,10 @@ func (p span) gatherSamples(lo, hi int) {
 }
 
 // renumber copies words, and replaces their numbers.
-func renumber(dst, words, numbers []uint32) {
+func renumber[N int32 | uint32](dst, words []uint32, numbers []N) {
 	dst = dst[:len(words)]
 	for o, w := range words {
-		dst[o] = numbers[w>>1]<<1 | w&1
+		dst[o] = uint32(numbers[w>>1])<<1 | w&1
 	}
 }
 

@@ -3,8 +3,9 @@
 // fathom serve all run this code, so their scores have the same bits.
 //
 // A Network is the model with the buffers of one thread, and a Slot is a batch of records with the rows that it reads. A caller
-// fills Slot.Data, calls Find, pulls the rows that Slot.Request names, and then calls either PrepareTraining and Compute, or
-// PrepareScoring and Predict. A Scorer does these steps for an exported model.
+// fills Slot.Data, calls Find, pulls the rows that Slot.Request names, and then calls either PrepareTraining, Compute and
+// SumRows, or PrepareScoring and Predict. A Scorer does these steps for an exported model. In training, several lanes take all these
+// steps but Compute as a group (group.go).
 //
 // The rows reach the model's input in one of two ways, which give the same bits. New takes the first that applies.
 //

@@ -66,7 +66,7 @@ func TestRowsAreReplaced(t *testing.T) {
 	if want := r.values[r.oov*2]; tr.input[1][6] != want || tr.input[0][2] == want {
 		t.Errorf("the third sample reads %v and %v, want the embedding %v", tr.input[0][2], tr.input[1][6:], want)
 	}
-	s.clearGradients()
+	tr.clearGradients(s)
 	tr.scatter(s)
 	for i := range s.tables {
 		r := &s.tables[i]

@@ -79,7 +79,6 @@ func (net *Network) computeParts(s *Slot) (usable bool) {
 		})
 	}
 	sideBySide(len(parts), layer.DeferredSums(tasks, net.deferred[:len(parts)], len(parts)))
-	net.lines.store()
 	return s.usable()
 }
 

@@ -28,7 +28,6 @@ func (net *Network) computePieces(s *Slot) (usable bool) {
 		net.restGradients()
 		span{net.lines, net.dInput, lo, hi - lo}.scatter(1)
 	}
-	net.lines.store()
 	return s.usable()
 }
 
@@ -49,13 +48,8 @@ func (net *Network) computeSamples(s *Slot, rows *lines, weights []float32, lo, 
 	return sum
 }
 
-// usable reports whether the loss and all gradients of a slot may be pushed.
+// usable reports whether the loss and the dense gradients of a slot may be pushed. SumRows checks the rows.
 func (s *Slot) usable() bool {
-	for i := range s.tables {
-		if _, bad := unusable(s.tables[i].grads); bad {
-			return false
-		}
-	}
 	for _, d := range s.DDense {
 		if _, bad := unusable(d); bad {
 			return false

@@ -36,11 +36,14 @@ func computed(t *testing.T, tr *Network, n int) (loss float64, grads []float32) 
 	if err := benchCluster(t, tr.cfg.Job).Pull(context.Background(), 0, s.Request(), s.Dense); err != nil {
 		t.Fatal(err)
 	}
-	tr.readCommon(s)
+	tr.PrepareTraining(s)
 	if tr.lines != nil {
 		s.Data.Offsets = nil // as from the cache
 	}
 	if err := tr.Compute(context.Background(), s); err != nil {
+		t.Fatal(err)
+	}
+	if err := tr.SumRows(context.Background(), s); err != nil {
 		t.Fatal(err)
 	}
 	return s.LossSum, slices.Concat(append(s.DDense, s.tables[0].grads)...)

@@ -4,65 +4,86 @@ import (
 	"math/bits"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // recallScratch is the memory of one recall.
 type recallScratch struct {
-	places []recordPlace
-	// inLane has the occurrences of each of the split's values, and then its number in the lane. marks has a bit for each
+	// inGroup has the occurrences of each of the split's values, and then its number in the group. marks has a bit for each
 	// value. Both are zero between recalls.
-	inLane []uint32
-	marks  []uint64
-	// met are the split's numbers of the lane's values.
+	inGroup []uint32
+	marks   []uint64
+	// met are the split's numbers of the group's values.
 	met []uint32
 }
 
 // recallAhead is how many records are prefetched together.
 const recallAhead = 16
 
-// LoadCached sets the data and the index of a slot from its cache, and reports whether that had all its records.
-func (net *Network) LoadCached(s *Slot) bool {
-	r := &s.Records
-	r.found = notKept
-	if r.Cache == nil {
-		return false
+// LoadCached sets the data and the index of a group from its cache, and reports whether that had all its records. The slots differ
+// only in the Numbers of their Records.
+func (net *Network) LoadCached(group ...*Slot) bool {
+	r, found := &group[0].Records, notKept
+	if r.Cache != nil {
+		net.join(group)
+		found = r.Cache.recall(group, net.lines.fields)
 	}
-	r.found = r.Cache.recall(s, net.lines.fields)
-	if r.found == unsorted {
+	if found == unsorted {
 		r.Cache.sort(r, net.lines.fields)
-		r.found = r.Cache.recall(s, net.lines.fields)
+		found = r.Cache.recall(group, net.lines.fields)
 	}
-	return r.found == recalled
+	for _, s := range group {
+		s.Records.found = found
+	}
+	return found == recalled
 }
 
-func (c *RecordCache) recall(s *Slot, fields *fieldTables) presence {
+func (c *RecordCache) recall(group []*Slot, fields *fieldTables) presence {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	split := c.splits[s.Records.Split]
+	split := c.splits[group[0].Records.Split]
 	if split == nil {
 		return notKept
 	}
+	if found := split.locate(group); found != recalled {
+		return found
+	}
+	threads := laneThreads(group)
+	parallel.For(len(group), threads, func(_, i int) {
+		s := group[i]
+		split.copyRecords(s, s.Records.places, len(fields.plan.Fields))
+		split.copyEvents(s, s.Records.places, fields)
+	})
 	scratch := c.scratch.Take(func() *recallScratch { return new(recallScratch) })
 	defer c.scratch.Give(scratch)
-	scratch.places = Grow(scratch.places, len(s.Records.Numbers))
-	places := scratch.places
-	for i, row := range s.Records.Numbers { // nothing else, so that many of these cache misses overlap
-		places[i] = split.places[row]
-	}
-	newest := int32(0)
-	for _, at := range places {
-		if at.hi == 0 {
-			return notKept
+	scratch.number(group, split, threads)
+	return recalled
+}
+
+// locate sets the places of a group's records, and returns whether they can be recalled.
+func (c *keptSplit) locate(group []*Slot) presence {
+	newest := int32(-1)
+	for _, s := range group {
+		r := &s.Records
+		r.places = Grow(r.places, len(r.Numbers))
+		places := r.places
+		for i, row := range r.Numbers { // nothing else, so that many of these cache misses overlap
+			places[i] = c.places[row]
 		}
-		newest = max(newest, at.lane)
+		for _, at := range places {
+			if at.hi == 0 {
+				return notKept
+			}
+			newest = max(newest, at.lane)
+		}
 	}
-	if int(newest) >= split.sortedLanes || split.folds && !s.Records.Counted {
+	switch {
+	case newest < 0: // the group has no records
+		return notKept
+	case int(newest) >= c.sortedLanes || c.folds && !group[0].Records.Counted:
 		return unsorted
 	}
-	split.copyRecords(s, scratch.places, len(fields.plan.Fields))
-	split.copyEvents(s, scratch.places, fields)
-	scratch.numberForLane(&s.index, split)
 	return recalled
 }
 
@@ -110,58 +131,68 @@ func (c *keptSplit) prefetch(places []recordPlace) {
 	kernel.FetchSlices(records[:len(places)])
 }
 
-// numberForLane replaces the split's numbers in an index by those of the lane, and counts them. They are sorted already.
-func (r *recallScratch) numberForLane(x *index, split *keptSplit) {
-	r.inLane = Grow(r.inLane, len(split.values))
-	inLane := r.inLane
-	for _, number := range split.common { // they belong to every lane
-		inLane[number]++
+// number replaces the split's numbers in the words of a group by the group's own, and counts them. They are sorted already.
+func (r *recallScratch) number(group []*Slot, split *keptSplit, threads int) {
+	r.inGroup = Grow(r.inGroup, len(split.values))
+	inGroup := r.inGroup
+	for _, number := range split.common { // they belong to every group
+		inGroup[number]++
 	}
-	for _, w := range x.words {
-		inLane[w>>1]++
+	words := 0
+	for _, s := range group {
+		words += len(s.index.words)
+		for _, w := range s.index.words {
+			inGroup[w>>1]++
+		}
 	}
-	if len(inLane) <= 2*len(x.words) {
+	if len(inGroup) <= 2*words {
 		r.scanCounts()
 	} else {
-		r.scanMarks(x.words, split.common)
+		r.scanMarks(group, split.common)
 	}
 	for _, number := range split.common {
-		inLane[number]--
+		inGroup[number]--
 	}
+	x := group[0].index.valueList
 	x.values = Grow(x.values, len(r.met))
 	x.counts = Grow(x.counts, len(r.met))
 	values, counts, ofSplit := x.values, x.counts, split.values
 	for i, number := range r.met {
 		values[i] = ofSplit[number]
-		counts[i] = inLane[number]
-		inLane[number] = uint32(i)
+		counts[i] = inGroup[number]
+		inGroup[number] = uint32(i)
 	}
-	renumber(x.words, x.words, inLane)
+	parallel.For(len(group), threads, func(_, i int) {
+		words := group[i].index.words
+		renumber(words, words, inGroup)
+	})
 	for _, number := range r.met {
-		inLane[number] = 0
+		inGroup[number] = 0
 	}
 }
 
 // scanCounts sets met to the values that have occurrences. No processor foresees which these are, so it has no branch.
 func (r *recallScratch) scanCounts() {
-	met := Grow(r.met, len(r.inLane))
+	met := Grow(r.met, len(r.inGroup))
 	n := uint32(0)
-	for number, count := range r.inLane {
+	for number, count := range r.inGroup {
 		met[n] = uint32(number)
 		n += -count >> 31
 	}
 	r.met = met[:n]
 }
 
-// scanMarks is scanCounts for a split with many more values than the lane has words.
-func (r *recallScratch) scanMarks(words, common []uint32) {
-	r.marks = Grow(r.marks, len(r.inLane)/64+1)
+// scanMarks is scanCounts for a split with many more values than the group has words.
+func (r *recallScratch) scanMarks(group []*Slot, common []uint32) {
+	r.marks = Grow(r.marks, len(r.inGroup)/64+1)
 	marks, met := r.marks, r.met[:0]
 	for _, number := range common {
 		marks[number/64] |= 1 << (number % 64)
 	}
-	for _, w := range words {
-		marks[w>>1/64] |= 1 << (w >> 1 % 64)
+	for _, s := range group {
+		for _, w := range s.index.words {
+			marks[w>>1/64] |= 1 << (w >> 1 % 64)
+		}
 	}
 	for i, set := range marks {
 		for ; set != 0; set &= set - 1 {

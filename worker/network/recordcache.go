@@ -37,6 +37,7 @@ type keptSplit struct {
 	// places has the place of each record, by its row number.
 	places []recordPlace
 	lanes  []*keptLane
+	groups []*keptGroup // have the same lanes
 	numbering
 	// folds says that values without a row are replaced by common ones, which is right only after the first epoch.
 	folds bool
@@ -54,15 +55,20 @@ type keptLane struct {
 	weighted, hasExtras bool
 	// extras are the samples without their labels and fields.
 	extras dataset.Batch
-	// open are the values that had no row, but could still get one. Most never do, so the split does not number them. The words
-	// have their places here, plus openNumbers. decided then has the split's numbers for them.
-	open    []value
-	decided []uint32
 	// starts has where each record begins in packed, and then the end.
 	starts []int32
 	// events has the words of the events by track, and spans divides those of each history among the records.
 	events [][]uint32
 	spans  []model.Spans
+}
+
+// keptGroup has lanes that were numbered together.
+type keptGroup struct {
+	lanes []*keptLane
+	// open are the values that had no row, but could still get one. Most never do, so the split does not number them. The words
+	// have their places here, plus openNumbers. decided then has the split's numbers for them.
+	open    []value
+	decided []uint32
 }
 
 // openNumbers is above all numbers of a split's values.
@@ -104,15 +110,16 @@ type CachedRecords struct {
 	// Round is the same for all samples of one pass over the split.
 	Round uint64
 
-	found presence
-	// inSplit has the split's number for each of the slot's values, while the slot is being kept.
+	found  presence
+	places []recordPlace // of the samples, during a recall
+	// inSplit has the split's number for each of the group's values, while the group is being kept.
 	inSplit []uint32
 }
 
 // ToBeKept reports whether the slot has a cache that lacks its records.
 func (r *CachedRecords) ToBeKept() bool { return r.Cache != nil && r.found == notKept }
 
-// presence is what the cache has of a slot's records.
+// presence is what the cache has of a group's records.
 type presence int
 
 const (
@@ -122,66 +129,89 @@ const (
 	recalled
 )
 
-// Keep puts the samples of a slot into its cache, if that lacks them. Their statistics must have been computed.
-func (net *Network) Keep(s *Slot) {
-	r := &s.Records
-	if !r.ToBeKept() || s.Data.N == 0 {
+// Keep puts the samples of a group into its cache, if that lacks them. Their statistics must have been computed.
+func (net *Network) Keep(group ...*Slot) {
+	r := &group[0].Records
+	if !r.ToBeKept() {
 		return
 	}
-	b, x := &s.Data, &s.index
-	kept := &keptLane{weighted: slices.ContainsFunc(b.Weights, func(w float32) bool { return w != 1 })}
-	kept.starts = slices.Clone(x.starts)
-	for i, start := range x.starts {
-		kept.starts[i] += int32(i)
-		if kept.weighted {
-			kept.starts[i] += start
-		}
+	slots := slices.DeleteFunc(slices.Clone(group), func(s *Slot) bool { return s.Data.N == 0 })
+	if len(slots) == 0 {
+		return
+	}
+	kept := new(keptGroup)
+	for _, s := range slots {
+		kept.lanes = append(kept.lanes, newKeptLane(s))
 	}
 	r.Cache.numbers.RLock()
 	defer r.Cache.numbers.RUnlock()
-	split := net.numberLane(s, kept)
+	split := net.numberGroup(slots, kept)
 	if split == nil {
 		return
 	}
 	// Fresh memory is slow to fill, so the lanes do that at the same time.
-	for i, label := range b.Labels[:b.N] {
-		lo, hi := kept.starts[i], kept.starts[i+1]
-		kept.packed[lo] = label
-		words, weights := kept.words(lo, hi)
-		renumber(words, x.words[x.starts[i]:x.starts[i+1]], r.inSplit)
-		copy(weights, b.Weights[x.starts[i]:])
-	}
-	kept.keepEvents(s, r.inSplit, net.lines.fields)
-	appendExtras(&kept.extras, b, 0, b.N)
-	kept.hasExtras = len(b.Targets)+len(b.Dense)+len(b.Samples)+len(b.Groups) > 0
+	parallel.For(len(slots), laneThreads(slots), func(_, i int) { kept.lanes[i].fill(slots[i], r.inSplit, net.lines.fields) })
 
 	r.Cache.mu.Lock()
 	defer r.Cache.mu.Unlock()
-	for i, row := range r.Numbers {
-		split.places[row] = recordPlace{int32(len(split.lanes)), int32(i), kept.starts[i], kept.starts[i+1]}
+	for i, lane := range kept.lanes {
+		for sample, row := range slots[i].Records.Numbers {
+			split.places[row] = recordPlace{int32(len(split.lanes)), int32(sample), lane.starts[sample], lane.starts[sample+1]}
+		}
+		split.lanes = append(split.lanes, lane)
 	}
-	split.lanes = append(split.lanes, kept)
+	split.groups = append(split.groups, kept)
 }
 
-// numberLane gives a lane its memory, and numbers the values of its slot. It returns their split, or nil if there is no room.
-func (net *Network) numberLane(s *Slot, kept *keptLane) *keptSplit {
-	cache := s.Records.Cache
+// newKeptLane lays out the records of a slot, without their memory.
+func newKeptLane(s *Slot) *keptLane {
+	k := &keptLane{weighted: slices.ContainsFunc(s.Data.Weights, func(w float32) bool { return w != 1 })}
+	k.starts = slices.Clone(s.index.starts)
+	for i, start := range s.index.starts {
+		k.starts[i] += int32(i)
+		if k.weighted {
+			k.starts[i] += start
+		}
+	}
+	return k
+}
+
+// fill copies the records of a slot, given the split's number for each of its values.
+func (k *keptLane) fill(s *Slot, numbers []uint32, fields *fieldTables) {
+	b, x := &s.Data, &s.index
+	for i, label := range b.Labels[:b.N] {
+		lo, hi := k.starts[i], k.starts[i+1]
+		k.packed[lo] = label
+		words, weights := k.words(lo, hi)
+		renumber(words, x.words[x.starts[i]:x.starts[i+1]], numbers)
+		copy(weights, b.Weights[x.starts[i]:])
+	}
+	k.keepEvents(s, numbers, fields)
+	appendExtras(&k.extras, b, 0, b.N)
+	k.hasExtras = len(b.Targets)+len(b.Dense)+len(b.Samples)+len(b.Groups) > 0
+}
+
+// numberGroup gives the lanes of some slots their memory, and numbers their values. It returns their split, or nil if there is no room.
+func (net *Network) numberGroup(slots []*Slot, kept *keptGroup) (split *keptSplit) {
+	first := slots[0].first
+	cache := first.Records.Cache
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
-	split := cache.admit(s, kept)
-	if split == nil {
-		return nil
+	for i, s := range slots {
+		if split = cache.admit(s, kept.lanes[i]); split == nil {
+			return nil
+		}
 	}
 	before := len(split.values)
-	net.numberInSplit(s, split, kept)
+	net.numberInSplit(first, split, kept)
 	if !cache.charge(valueBytes*int64(len(split.values)-before) + openBytes*int64(cap(kept.open))) {
 		return nil
 	}
 	return split
 }
 
-// numberInSplit sets the split's numbers of a slot's values, and the open values of its kept lane.
-func (net *Network) numberInSplit(s *Slot, split *keptSplit, kept *keptLane) {
+// numberInSplit sets the split's numbers of a group's values, and its open values. s is its first slot.
+func (net *Network) numberInSplit(s *Slot, split *keptSplit, kept *keptGroup) {
 	x, fields := &s.index, net.lines.fields
 	settles := make([]bool, len(net.Plan.Tables))
 	for table := range settles {

@@ -22,28 +22,49 @@ func NewAdmitted(plan *embedding.Plan) *Admitted {
 // Set gives a table all its keys that have a row.
 func (a *Admitted) Set(table int, keys []shard.Key) { a.tables[table] = newKeySet(keys) }
 
-// fold returns what a value reads: itself, or the common value of its field if it is known to have no row.
-func (a *Admitted) fold(v value, fields *fieldTables) value {
-	if set := &a.tables[fields.of[v.field]]; len(set.slots) > 0 && !set.has(v.key) {
-		return fields.commonOf(v)
+// rowless returns for each value whether it is known to have no row, in the memory of flags. a may be nil.
+func (a *Admitted) rowless(flags []bool, values []value, fields *fieldTables) []bool {
+	flags = Grow(flags, len(values))
+	if a == nil {
+		clear(flags)
+		return flags
 	}
-	return v
+	for lo := 0; lo < len(values); lo += keysTogether {
+		hi := min(lo+keysTogether, len(values))
+		a.markRowless(flags[lo:hi], values[lo:hi], fields.of)
+	}
+	return flags
 }
 
-// candidates returns the places of the values that the filters let pass, in the memory of places. No processor foresees which
-// these are, so it has no branch on that.
-func (a *Admitted) candidates(places []uint32, values []value, fields *fieldTables) []uint32 {
-	places = Grow(places, len(values))
-	n := 0
+// keysTogether is how many values markRowless takes.
+const keysTogether = 256
+
+// markRowless reads the filters of all values, and then the first slots of those that pass. These loops do nothing else, so that
+// their cache misses overlap.
+func (a *Admitted) markRowless(flags []bool, values []value, tableOf []int32) {
+	var passes, places [keysTogether]uint8
 	for i, v := range values {
-		places[n] = uint32(i)
-		if set := &a.tables[fields.of[v.field]]; len(set.slots) > 0 {
-			n += set.passes(v.key)
+		if set := &a.tables[tableOf[v.field]]; len(set.slots) > 0 {
+			passes[i] = set.passes(v.key)
+			flags[i] = true
 		} else {
-			n++
+			flags[i] = false
 		}
 	}
-	return places[:n]
+	n := 0
+	for i, bit := range passes[:len(values)] {
+		places[n] = uint8(i)
+		n += int(bit)
+	}
+	var found [keysTogether]shard.Key
+	for j, i := range places[:n] {
+		set := &a.tables[tableOf[values[i].field]]
+		found[j] = set.slots[slotOf(values[i].key)&uint64(len(set.slots)-1)]
+	}
+	for j, i := range places[:n] {
+		v := values[i]
+		flags[i] = found[j] != v.key && *a.tables[tableOf[v.field]].slot(v.key) != v.key
+	}
 }
 
 // keySet is a hash table that is at most half full. 0 marks a free slot.
@@ -64,11 +85,9 @@ func newKeySet(keys []shard.Key) keySet {
 	return s
 }
 
-func (s *keySet) has(k shard.Key) bool { return s.passes(k) != 0 && *s.slot(k) == k }
-
 // passes returns the filter's bit for a key.
-func (s *keySet) passes(k shard.Key) int {
-	return int(s.filter[slotOf(k)&uint64(len(s.filter)-1)] >> (k % 8) & 1)
+func (s *keySet) passes(k shard.Key) uint8 {
+	return s.filter[slotOf(k)&uint64(len(s.filter)-1)] >> (k % 8) & 1
 }
 
 func (s *keySet) slot(k shard.Key) *shard.Key {
@@ -90,8 +109,8 @@ func (net *Network) Settles(table int) bool {
 	return len(of.Common) > 0 && of.ExpireSteps == 0
 }
 
-// DropRowless takes the values without a row out of what a computed lane pushes. It is for lanes that were computed on a version
-// that includes the first epoch.
+// DropRowless takes the values without a row out of what a group pushes, given its first slot after SumRows. It is for lanes that
+// were computed on a version that includes the first epoch.
 func (net *Network) DropRowless(s *Slot) {
 	for i := range s.tables {
 		if net.allHaveRows(s) || !net.Settles(i) {

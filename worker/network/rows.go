@@ -3,6 +3,7 @@ package network
 import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
@@ -47,17 +48,17 @@ func (net *Network) makeRoom(s *Slot) {
 	}
 }
 
-// Find sets the keys of the rows that a slot's samples read.
-func (net *Network) Find(s *Slot) {
-	net.makeRoom(s)
-	net.findCounters(s)
+// Find sets the keys of the rows that the samples of a group read.
+func (net *Network) Find(group ...*Slot) {
+	net.join(group)
+	s := group[0]
+	if net.Plan.Expands() || net.Plan.HasSequences() {
+		parallel.For(len(group), laneThreads(group), func(_, i int) { net.expandSamples(group[i]) })
+	}
 	switch {
 	case net.lines != nil:
 		if s.Records.found != recalled {
-			if net.Plan.HasSequences() {
-				padEmpty(&s.Data)
-			}
-			s.index.build(s.samples(), net.lines.fields, s.Records.Admitted)
+			buildIndex(group, net.lines.fields, laneThreads(group))
 		}
 		s.index.findRows(s.tables, net.lines.fields)
 	case net.plain:
@@ -84,6 +85,14 @@ func (net *Network) Find(s *Slot) {
 	}
 }
 
+// expandSamples gives a slot the samples that the model sees, and the keys of their counters.
+func (net *Network) expandSamples(s *Slot) {
+	net.findCounters(s)
+	if net.lines != nil && s.Records.found != recalled && net.Plan.HasSequences() {
+		padEmpty(&s.Data)
+	}
+}
+
 func (s *Slot) samples() embedding.Samples {
 	return embedding.Samples{N: s.Data.N, Keys: s.Data.Keys, Weights: s.Data.Weights, Offsets: s.Data.Offsets, Events: s.statistics.events}
 }
@@ -98,11 +107,12 @@ func (s *Slot) Request() []client.Rows {
 	return s.asked
 }
 
-// Gradients returns the gradients of the slot's rows, by table, as its lane pushes them.
+// Gradients returns the gradients of the slot's rows, by table, as its lane pushes them. Only the first slot of a group has
+// embedding rows.
 func (s *Slot) Gradients() []client.RowGradients {
 	s.pushed = s.pushed[:0]
 	for i := range s.tables {
-		r := &s.tables[i]
+		r := &s.rows[i]
 		s.pushed = append(s.pushed, client.RowGradients{Table: uint16(i), Width: r.width, Keys: r.unique.Keys, Counts: r.unique.Counts, Values: r.grads})
 	}
 	s.pushed = s.statistics.pushed(s.pushed, len(s.tables))
@@ -128,9 +138,10 @@ func (net *Network) allHaveRows(s *Slot) bool { return net.lines != nil && len(s
 
 // countOnce keeps the servers from counting a record again: after the first epoch, values that
 // wait for a row are pushed with no occurrences.
-func (net *Network) countOnce(s *Slot) {
+func (net *Network) countOnce(group []*Slot) {
+	s := group[0]
 	if d := &net.cfg.Job.Spec.Data; s.Epoch == 1 && d.Events != nil && d.Events.CountOnce {
-		net.countEvents(s, d.ItemID())
+		net.countEvents(group, d.ItemID())
 	}
 	for i := range s.tables {
 		r := &s.tables[i]
@@ -147,16 +158,19 @@ func (net *Network) countOnce(s *Slot) {
 
 // countEvents lets an item that waits for a row count only where it is the record's own. Each event of a log is also in the histories
 // of the user's next records, so that one event would be enough for any usual min_count.
-func (net *Network) countEvents(s *Slot, field int) {
+func (net *Network) countEvents(group []*Slot, field int) {
+	s := group[0]
 	for _, part := range net.Plan.Fields[field] {
 		r := &s.tables[part.Table]
 		if net.allHaveRows(s) || len(net.Plan.Tables[part.Table].Common) == 0 {
 			continue
 		}
 		own := map[shard.Key]uint32{}
-		s.offsets()
-		for i := range s.Data.N {
-			own[part.Key.Row(s.Data.Values(i, field)[0])]++
+		for _, lane := range group {
+			lane.offsets()
+			for i := range lane.Data.N {
+				own[part.Key.Row(lane.Data.Values(i, field)[0])]++
+			}
 		}
 		for u, k := range r.unique.Keys {
 			if embedding.Absent(r.values[u*r.width:]) {
@@ -205,7 +219,13 @@ func packingOf(t *embedding.Table, sparse bool) (p wire.Packing) {
 	return wire.Packing{Precision: t.Precision, Exact: exact, Width: t.Width}
 }
 
-func (s *Slot) clearGradients() {
+// clearGradients comes before the scatter of a whole lane.
+func (net *Network) clearGradients(s *Slot) {
+	if net.lines != nil {
+		net.lines.load(s)
+		net.lines.clearGradients()
+		return
+	}
 	for i := range s.tables {
 		r := &s.tables[i]
 		r.grads = Grow(r.grads, len(r.values))
@@ -238,10 +258,8 @@ func (net *Network) gatherRows(s *Slot) {
 // scatterRows is the backward pass of gatherRows.
 func (net *Network) scatterRows(s *Slot) {
 	if net.lines != nil {
-		net.lines.clearGradients()
 		net.lines.scatterEvents(net.dInput[len(net.columns):])
 		span{net.lines, net.dInput, 0, s.Data.N}.scatter(net.lines.parts(len(s.index.words)))
-		net.lines.store()
 		return
 	}
 	net.Plan.Scatter(planned(s.tables), s.samples(), net.dInput)

@@ -90,7 +90,7 @@ func TestSoftThresholdsOfEveryGranularity(t *testing.T) {
 			t.Fatalf("per %s: rows have %d more weights, tensors %v", per, got, s.Dense)
 		}
 		h.open(s, nil, true)
-		s.clearGradients()
+		new(Network).clearGradients(s)
 		forward := 0.0
 		for i := range s.tables {
 			r := &s.tables[i]

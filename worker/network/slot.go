@@ -1,6 +1,10 @@
 package network
 
 import (
+	"sync/atomic"
+
+	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -32,10 +36,18 @@ type Slot struct {
 	DDense  [][]float32
 	LossSum float64
 
+	// first is the first slot of the group (group.go). It has the group's lines, by strip, and notes whether their sum is unusable.
+	first    *Slot
+	lines    []kernel.Lines
+	unusable atomic.Bool
+	// dLines has the slot's gradients of those lines, from Compute until SumRows.
+	dLines *[]kernel.Lines
+
 	index   index
 	shared  int    // the first fields that all samples have in common, if a Scorer knows
 	context []bool // see model.Input
-	// rows has the rows of all tables by id. The first are the embedding tables, which are also in tables.
+	// rows has the rows of all tables by id that the slot pulls and pushes. The embedding tables come first. tables has those of
+	// the group's first slot, which all its slots read.
 	rows, tables []tableRows
 	statistics   statistics
 	// keys has the keys of the rows by table, in order of occurrence.
@@ -44,21 +56,30 @@ type Slot struct {
 	pushed []client.RowGradients
 }
 
-// PrepareTraining turns the rows that a slot has pulled into what Compute reads, and sets what its lane adds to the counters.
-func (net *Network) PrepareTraining(s *Slot) {
-	net.readCommon(s)
-	net.countOnce(s)
-	net.round(s)
-	net.weigh(s)
-	net.tally(s)
-	if s.Held != nil {
-		net.weigh(s.Held)
+// PrepareTraining turns the rows that a group has pulled into what Compute reads, and sets what its lanes add to the counters.
+func (net *Network) PrepareTraining(group ...*Slot) {
+	first := group[0]
+	net.readCommon(first)
+	net.countOnce(group)
+	net.round(first)
+	net.fillLines(group)
+	if len(net.Plan.Counters) == 0 {
+		return
 	}
+	parallel.For(len(group), laneThreads(group), func(_, i int) {
+		s := group[i]
+		net.weigh(s)
+		net.tally(s)
+		if s.Held != nil {
+			net.weigh(s.Held)
+		}
+	})
 }
 
 // PrepareScoring turns the rows that a slot has pulled into what Predict reads.
 func (net *Network) PrepareScoring(s *Slot) {
 	net.readCommon(s)
 	net.round(s)
+	net.fillLines([]*Slot{s})
 	net.weigh(s)
 }

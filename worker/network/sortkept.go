@@ -7,12 +7,12 @@ import (
 )
 
 // When the records of a split come for the second time, its values are numbered anew in the order of their tables and keys.
-// From then on a lane finds its sorted keys by counting, without a hash table or a sort.
+// From then on a group finds its sorted keys by counting, without a hash table or a sort.
 
 // sorting is how far a split has come with that.
 type sorting struct {
-	// The first sortedLanes have no open values, and only numbers that are in order.
-	sortedLanes int
+	// The first sortedGroups have no open values, and only numbers that are in order. They have the first sortedLanes.
+	sortedGroups, sortedLanes int
 	// common has the numbers of the common rows.
 	common []uint32
 	// nextRound is the first round in which the split may be sorted again, because a worker has got other records.
@@ -29,15 +29,12 @@ func (c *RecordCache) sort(r *CachedRecords, fields *fieldTables) {
 	if split == nil || r.Round < split.nextRound || split.sortedLanes == len(split.lanes) || split.folds && r.Admitted == nil {
 		return
 	}
-	eachLane(split.lanes[split.sortedLanes:], func(lanes []*keptLane) {
-		for _, lane := range lanes {
-			lane.fold(r.Admitted, fields)
-		}
-	})
-	for _, lane := range split.lanes[split.sortedLanes:] {
+	fresh := split.groups[split.sortedGroups:]
+	eachGroup(fresh, func(g *keptGroup) { g.fold(r.Admitted, fields) })
+	for _, g := range fresh {
 		before := len(split.values)
-		c.room += openBytes * int64(cap(lane.open))
-		split.decide(lane, fields)
+		c.room += openBytes * int64(cap(g.open))
+		split.decide(g, fields)
 		if !c.charge(valueBytes * int64(len(split.values)-before)) {
 			return
 		}
@@ -46,34 +43,34 @@ func (c *RecordCache) sort(r *CachedRecords, fields *fieldTables) {
 	split.nextRound = r.Round + 1
 }
 
-// eachLane divides some lanes among all threads. Training waits meanwhile, so it ignores that the threads are occupied.
-func eachLane(lanes []*keptLane, f func([]*keptLane)) {
-	parallel.Divide(runtime.GOMAXPROCS(0), len(lanes), lanes, func(lanes []*keptLane, lo, hi int) { f(lanes[lo:hi]) })
+// eachGroup divides some groups among all threads. Training waits meanwhile, so it ignores that the threads are occupied.
+func eachGroup(groups []*keptGroup, f func(*keptGroup)) {
+	parallel.For(len(groups), runtime.GOMAXPROCS(0), func(_, i int) { f(groups[i]) })
 }
 
 // fold gives each open value without a row the place of its common row, and leaves the others unnumbered.
-func (k *keptLane) fold(known *Admitted, fields *fieldTables) {
-	k.decided = make([]uint32, len(k.open))
-	for i, v := range k.open {
-		k.decided[i] = unnumbered
-		if known.fold(v, fields) != v {
-			k.decided[i] = fields.commonAt[v.field]
+func (g *keptGroup) fold(known *Admitted, fields *fieldTables) {
+	g.decided = make([]uint32, len(g.open))
+	for i, rowless := range known.rowless(nil, g.open, fields) {
+		g.decided[i] = unnumbered
+		if rowless {
+			g.decided[i] = fields.commonAt[g.open[i].field]
 		}
 	}
 }
 
-// decide numbers the open values of a folded lane.
-func (k *keptSplit) decide(lane *keptLane, fields *fieldTables) {
-	k.reserve(len(lane.open) + len(fields.common))
+// decide numbers the open values of a folded group.
+func (k *keptSplit) decide(g *keptGroup, fields *fieldTables) {
+	k.reserve(len(g.open) + len(fields.common))
 	k.numberCommon(fields)
-	for i, place := range lane.decided {
+	for i, place := range g.decided {
 		if place == unnumbered {
-			lane.decided[i] = k.of(lane.open[i])
+			g.decided[i] = k.of(g.open[i])
 		} else {
-			lane.decided[i] = k.common[place]
+			g.decided[i] = k.common[place]
 		}
 	}
-	lane.open = nil
+	g.open = nil
 }
 
 func (k *keptSplit) numberCommon(fields *fieldTables) {
@@ -89,32 +86,30 @@ func (k *keptSplit) sort(fields *fieldTables) {
 	k.slots = nil
 	k.reserve(0)
 	k.numberCommon(fields)
-	eachLane(k.lanes, func(lanes []*keptLane) {
-		for _, lane := range lanes {
-			lane.renumber(numbers)
-		}
-	})
-	k.sortedLanes = len(k.lanes)
+	eachGroup(k.groups, func(g *keptGroup) { g.renumber(numbers) })
+	k.sortedGroups, k.sortedLanes = len(k.groups), len(k.lanes)
 }
 
-// renumber replaces the split's numbers in a lane by new ones, and so too the places of its open values.
-func (k *keptLane) renumber(numbers []uint32) {
-	for i, number := range k.decided {
-		k.decided[i] = numbers[number]
+// renumber replaces the split's numbers in a group by new ones, and so too the places of its open values.
+func (g *keptGroup) renumber(numbers []uint32) {
+	for i, number := range g.decided {
+		g.decided[i] = numbers[number]
 	}
-	tables := [...][]uint32{numbers, k.decided}
+	tables := [...][]uint32{numbers, g.decided}
 	inPlace := func(words []uint32) {
 		for o, w := range words {
 			number := w >> 1
 			words[o] = tables[number/openNumbers][number%openNumbers]<<1 | w&1
 		}
 	}
-	for i, hi := range k.starts[1:] {
-		words, _ := k.words(k.starts[i], hi)
-		inPlace(words)
+	for _, lane := range g.lanes {
+		for i, hi := range lane.starts[1:] {
+			words, _ := lane.words(lane.starts[i], hi)
+			inPlace(words)
+		}
+		for _, words := range lane.events {
+			inPlace(words)
+		}
 	}
-	for _, words := range k.events {
-		inPlace(words)
-	}
-	k.decided = nil
+	g.decided = nil
 }

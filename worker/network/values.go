@@ -20,8 +20,9 @@ type fieldTables struct {
 	plan *embedding.Plan
 	of   []int32
 	// empty is the first of the fields that come again.
-	empty  int32
-	tracks []embedding.Track
+	empty     int32
+	tracks    []embedding.Track
+	sequences bool // some field is one
 	// common are the values of all common rows. Every lane reads and pushes them.
 	common []value
 	// commonAt has the place among them for each field of the plan that has one.
@@ -31,7 +32,7 @@ type fieldTables struct {
 }
 
 func newFieldTables(p *embedding.Plan) *fieldTables {
-	f := &fieldTables{plan: p, tracks: p.Tracks()}
+	f := &fieldTables{plan: p, tracks: p.Tracks(), sequences: p.HasSequences()}
 	for _, parts := range p.Fields {
 		table := len(p.Tables)
 		if len(parts) > 0 {
@@ -61,6 +62,17 @@ func newFieldTables(p *embedding.Plan) *fieldTables {
 		}
 	}
 	return f
+}
+
+// valueOf returns the value of a key in a field, with the key of its row.
+func (f *fieldTables) valueOf(k shard.Key, field int) value {
+	if k == emptyKey && f.sequences {
+		return value{k, int32(field) + f.empty}
+	}
+	if parts := f.plan.Fields[field]; len(parts) > 0 && parts[0].Key.Buckets > 0 {
+		k = parts[0].Key.Row(k)
+	}
+	return value{k, int32(field)}
 }
 
 // commonOf returns what a value without a row reads.

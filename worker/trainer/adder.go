@@ -28,13 +28,15 @@ type adder struct {
 	// threads may share the tables of one sum.
 	threads int
 
-	// sums is memory for added.rows. Few slots need it at a time, and it is larger than their own rows.
-	sums *parallel.Pool[[]client.RowGradients]
+	sums []sumPool // by table
 
 	mu sync.Mutex
 	// waiting are the slots whose neighbours are still to come.
 	waiting map[place]*slot
 }
+
+// sumPool is memory for the sums of one table. Few slots need it at a time, and it is larger than their own rows.
+type sumPool = parallel.Pool[*client.RowGradients]
 
 // place is a branch of the tree of lanes in one step.
 type place struct {
@@ -43,7 +45,7 @@ type place struct {
 }
 
 // newAdder takes the lanes that are computed in every step, in their order.
-func newAdder(lanes []int, may bool, sums *parallel.Pool[[]client.RowGradients]) *adder {
+func newAdder(lanes []int, may bool, sums []sumPool) *adder {
 	a := &adder{branch: make(map[int]int, len(lanes)), sums: sums, waiting: map[place]*slot{}}
 	for _, l := range lanes {
 		a.branch[l] = 1
@@ -97,8 +99,9 @@ func (a *adder) meet(s *slot) *slot {
 // added is what a slot has of the lanes behind its own.
 type added struct {
 	lanes []addedLane
-	// rows are the gradients of all of them, in memory of adder.sums.
-	rows []client.RowGradients
+	// rows are the gradients of all of them, by table. They are in memory of adder.sums, or where that is nil in the slot's own.
+	rows   []client.RowGradients
+	memory []*client.RowGradients
 }
 
 type addedLane struct {
@@ -125,10 +128,17 @@ func (s *slot) gradients() []client.RowGradients {
 
 // release takes back the memory of a slot's sum.
 func (a *adder) release(s *slot) {
-	if s.added.rows != nil {
-		a.sums.Give(s.added.rows)
-		s.added.rows = nil
+	for i := range s.added.memory {
+		a.replace(s, i, nil)
 	}
+}
+
+// replace gives a slot's sum of one table other memory, and takes back what it had.
+func (a *adder) replace(s *slot, table int, memory *client.RowGradients) {
+	if old := s.added.memory[table]; old != nil {
+		a.sums[table].Give(old)
+	}
+	s.added.memory[table] = memory
 }
 
 // adderFloats is the least number of gradients that pays for a thread.
@@ -137,29 +147,33 @@ const adderFloats = 1 << 14
 // placePool has room for addRows.
 var placePool = sync.Pool{New: func() any { return new([]int32) }}
 
-// addSlots adds to s what another slot has.
+// addSlots adds to s what another slot has. Within a group, that has no embedding rows.
 func (a *adder) addSlots(s, o *slot) {
-	mine, others := s.gradients(), o.gradients()
-	sum := a.sums.Take(func() []client.RowGradients { return nil })
-	sum = slices.Grow(sum[:0], len(mine))[:len(mine)]
+	s.added.rows = append(s.added.rows[:0], s.gradients()...)
+	s.added.memory = network.Grow(s.added.memory, len(s.added.rows))
+	mine, others := s.added.rows, o.gradients()
 	tasks := []func(){func() {
 		for i, d := range s.sent {
 			wire.AddDense(d, o.sent[i], slices.Contains(s.packed, uint16(i)))
 		}
 	}}
 	floats := 0
-	for i := range sum {
+	for i := range mine {
+		if len(others[i].Keys) == 0 {
+			continue
+		}
 		floats += len(mine[i].Values) + len(others[i].Values)
 		tasks = append(tasks, func() {
 			places := placePool.Get().(*[]int32)
 			defer placePool.Put(places)
 			*places = network.Grow(*places, len(mine[i].Keys)+len(others[i].Keys))
-			addRows(&sum[i], mine[i], others[i], *places)
+			sum := a.sums[i].Take(func() *client.RowGradients { return new(client.RowGradients) })
+			addRows(sum, mine[i], others[i], *places)
+			a.replace(s, i, sum)
+			mine[i] = *sum
 		})
 	}
 	parallel.For(len(tasks), min(a.threads, floats/adderFloats), func(_, i int) { tasks[i]() })
-	a.release(s)
-	s.added.rows = sum
 	o.eachLane(func(lane int, lossSum float64, samples int) {
 		s.added.lanes = append(s.added.lanes, addedLane{lane, lossSum, samples})
 	})

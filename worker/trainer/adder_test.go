@@ -5,9 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/fathom-train/fathom/compute/parallel"
-	"github.com/fathom-train/fathom/ps/client"
 )
 
 // What a worker pushes are the largest branches of the tree of lanes that it has all of,
@@ -27,7 +24,7 @@ func TestAdderPushesWholeBranches(t *testing.T) {
 		{[]int{0, 1, 3, 4, 5, 6, 7, 9}, "0+1 3+0 4+3 9+0"},
 		{[]int{3, 0, 1}, "0+0 1+0 3+0"}, // not ascending
 	} {
-		a := newAdder(c.lanes, true, new(parallel.Pool[[]client.RowGradients]))
+		a := newAdder(c.lanes, true, nil)
 		backward := slices.Clone(c.lanes)
 		slices.Reverse(backward)
 		for _, order := range [][]int{c.lanes, backward} {

@@ -77,7 +77,7 @@ func (t *Trainer) cacheLane(s *slot, lanes int) {
 	r.Cache = nil
 	version := t.cfg.Job.BaseVersion(t.cfg.Base, s.Step)
 	r.Admitted = t.admittedAt(version)
-	if s.Lo < s.Hi && (lanes == train.Lanes || t.order.ByLane()) {
+	if lanes == train.Lanes || t.order.ByLane() {
 		r.Cache = t.recordCache(version)
 	}
 	if r.Cache != nil {
