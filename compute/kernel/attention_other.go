@@ -25,3 +25,19 @@ func gammaGradVector(dgamma, out, dy, xhat, gamma *float32, n int) {
 func layerNormGradVector(out, xhat *float32, mean, slope, inverse float32, n int) {
 	panic(noVector)
 }
+
+func addWeightedVector(held, weights, x *float32, n, width, columns int) {
+	panic(noVector)
+}
+
+func addOuterVector(held, weights, x *float32, n, width, columns int) {
+	panic(noVector)
+}
+
+func diceSumsVector(c *Dice, column int, dScores, s, open *float32, n, m int) {
+	panic(noVector)
+}
+
+func diceGradVector(c *Dice, column int, dScores, s, open *float32, n, m int, ds *float32) {
+	panic(noVector)
+}

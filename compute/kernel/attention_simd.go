@@ -25,3 +25,19 @@ func gammaGradVector(dgamma, out, dy, xhat, gamma *float32, n int)
 
 //go:noescape
 func layerNormGradVector(out, xhat *float32, mean, slope, inverse float32, n int)
+
+// addWeightedVector and addOuterVector take 8 to 24 columns of at least one row. held is the vector.
+//
+//go:noescape
+func addWeightedVector(held, weights, x *float32, n, width, columns int)
+
+//go:noescape
+func addOuterVector(held, weights, x *float32, n, width, columns int)
+
+// diceSumsVector and diceGradVector take eight columns of at least one row. s, open and ds begin with that column.
+//
+//go:noescape
+func diceSumsVector(c *Dice, column int, dScores, s, open *float32, n, m int)
+
+//go:noescape
+func diceGradVector(c *Dice, column int, dScores, s, open *float32, n, m int, ds *float32)

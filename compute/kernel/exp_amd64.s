@@ -100,37 +100,13 @@ GLOBL expConst<>(SB), RODATA|NOPTR, $192
 	VBLENDVPS   Y5, Y13, Y4, Y4 \
 	VMOVUPS     Y4, (DI)
 
-// func sigmoidVector(dst, x *float32, n int)
-TEXT ·sigmoidVector(SB), NOSPLIT, $0-24
-	MOVQ dst+0(FP), DI
-	MOVQ x+8(FP), SI
-	MOVQ n+16(FP), CX
-	VBROADCASTSD expConst<>+144(SB), Y15
-	CONSTANTS
-
-sigmoid:
-	VCVTPS2PD (SI), Y0
-	VCVTPS2PD 16(SI), Y1
-	VXORPD    Y15, Y0, Y0
-	VXORPD    Y15, Y1, Y1
-	EXP
-	VADDPD    Y14, Y4, Y4
-	VADDPD    Y14, Y5, Y5
-	VDIVPD    Y4, Y14, Y4
-	VDIVPD    Y5, Y14, Y5
-	FINISH
-	ADDQ      $32, SI
-	ADDQ      $32, DI
-	SUBQ      $8, CX
-	JNZ       sigmoid
-	VZEROUPPER
-	RET
-
-// With two groups, each Horner step waits for the one before. So expVector takes eight groups where it can. Their
-// sums are in Y0 to Y7, their r at (AX) and their 2^n behind those.
+// With two groups, each Horner step waits for the one before. So expVector and sigmoidVector take eight groups where they can.
+// Their sums are in Y0 to Y7, their r at (AX) and their 2^n behind those.
 #define EIGHT(step) step(0, Y0); step(1, Y1); step(2, Y2); step(3, Y3); step(4, Y4); step(5, Y5); step(6, Y6); step(7, Y7)
 #define EIGHTWITH(at, step) VBROADCASTSD expConst<>+(at)(SB), Y8; EIGHT(step)
-#define LOAD(i, p) VCVTPS2PD (16*i)(SI), p; VMINPD p, Y8, p
+#define LOAD(i, p) VCVTPS2PD (16*i)(SI), p
+#define NEGATE(i, p) VXORPD Y8, p, p
+#define LIMIT(i, p) VMINPD p, Y8, p
 #define BOUND(i, p) VMAXPD p, Y8, p
 #define REDUCE(i, p) \
 	VMULPD  Y12, p, Y8 \
@@ -146,57 +122,95 @@ sigmoid:
 	VMOVUPD p, (32*i)(AX)
 #define TIMES(i, p) VMULPD Y8, p, p
 #define STEP(i, p) VADDPD Y8, p, p; VMULPD (32*i)(AX), p, p
+#define SCALE(i, p) VADDPD Y14, p, p; VMULPD (256+32*i)(AX), p, p
+#define INVERT(i, p) VADDPD Y14, p, p; VDIVPD p, Y14, p
 #define STORE(i, p) \
-	VADDPD     Y14, p, p \
-	VMULPD     (256+32*i)(AX), p, p \
 	VCVTPD2PSY p, X8 \
 	VCMPPS     $3, X8, X8, X15 \
 	VBLENDVPS  X15, X13, X8, X8 \
 	VMOVUPS    X8, (16*i)(DI)
 
+// EXPEIGHT replaces Y0 to Y7 by their exp64.
+#define EXPEIGHT \
+	EIGHTWITH(32, LIMIT) \
+	EIGHTWITH(40, BOUND) \
+	EIGHT(REDUCE) \
+	EIGHTWITH(48+8*11, TIMES) \
+	EIGHTWITH(48+8*10, STEP) \
+	EIGHTWITH(48+8*9, STEP) \
+	EIGHTWITH(48+8*8, STEP) \
+	EIGHTWITH(48+8*7, STEP) \
+	EIGHTWITH(48+8*6, STEP) \
+	EIGHTWITH(48+8*5, STEP) \
+	EIGHTWITH(48+8*4, STEP) \
+	EIGHTWITH(48+8*3, STEP) \
+	EIGHTWITH(48+8*2, STEP) \
+	EIGHTWITH(48+8*1, STEP) \
+	EIGHT(SCALE)
+
+// BEGIN loads the arguments, which the next two functions share.
+#define BEGIN \
+	MOVQ dst+0(FP), DI \
+	MOVQ x+8(FP), SI   \
+	MOVQ n+16(FP), CX  \
+	LEAQ 31(SP), AX    \
+	ANDQ $-32, AX      \
+	CONSTANTS
+
+#define ADVANCE(n, label) ADDQ $(4*n), SI; ADDQ $(4*n), DI; SUBQ $n, CX; JNZ label
+
 // func expVector(dst, x *float32, n int)
 TEXT ·expVector(SB), 0, $544-24
-	MOVQ dst+0(FP), DI
-	MOVQ x+8(FP), SI
-	MOVQ n+16(FP), CX
-	LEAQ 31(SP), AX
-	ANDQ $-32, AX
-	CONSTANTS
+	BEGIN
 
 eight:
 	CMPQ CX, $32
-	JLT  exp
-	EIGHTWITH(32, LOAD)
-	EIGHTWITH(40, BOUND)
-	EIGHT(REDUCE)
-	EIGHTWITH(48+8*11, TIMES)
-	EIGHTWITH(48+8*10, STEP)
-	EIGHTWITH(48+8*9, STEP)
-	EIGHTWITH(48+8*8, STEP)
-	EIGHTWITH(48+8*7, STEP)
-	EIGHTWITH(48+8*6, STEP)
-	EIGHTWITH(48+8*5, STEP)
-	EIGHTWITH(48+8*4, STEP)
-	EIGHTWITH(48+8*3, STEP)
-	EIGHTWITH(48+8*2, STEP)
-	EIGHTWITH(48+8*1, STEP)
+	JLT  two
+	EIGHT(LOAD)
+	EXPEIGHT
 	EIGHT(STORE)
-	ADDQ $128, SI
-	ADDQ $128, DI
-	SUBQ $32, CX
-	JNZ  eight
+	ADVANCE(32, eight)
 	VZEROUPPER
 	RET
 
-exp:
+two:
 	VCVTPS2PD (SI), Y0
 	VCVTPS2PD 16(SI), Y1
 	EXP
 	FINISH
-	ADDQ      $32, SI
-	ADDQ      $32, DI
-	SUBQ      $8, CX
-	JNZ       exp
+	ADVANCE(8, two)
+	VZEROUPPER
+	RET
+
+// func sigmoidVector(dst, x *float32, n int)
+TEXT ·sigmoidVector(SB), 0, $544-24
+	BEGIN
+
+eight:
+	CMPQ CX, $32
+	JLT  two
+	EIGHT(LOAD)
+	EIGHTWITH(144, NEGATE)
+	EXPEIGHT
+	EIGHT(INVERT)
+	EIGHT(STORE)
+	ADVANCE(32, eight)
+	VZEROUPPER
+	RET
+
+two:
+	VBROADCASTSD expConst<>+144(SB), Y8
+	VCVTPS2PD    (SI), Y0
+	VCVTPS2PD    16(SI), Y1
+	VXORPD       Y8, Y0, Y0
+	VXORPD       Y8, Y1, Y1
+	EXP
+	VADDPD       Y14, Y4, Y4
+	VADDPD       Y14, Y5, Y5
+	VDIVPD       Y4, Y14, Y4
+	VDIVPD       Y5, Y14, Y5
+	FINISH
+	ADVANCE(8, two)
 	VZEROUPPER
 	RET
 

@@ -70,3 +70,8 @@ func sumFields256(sum, x *float32, dim, width int)
 //
 //go:noescape
 func fieldsGrad256(sum, x *float32, dim, width int, dx *float32, dy float32, add bool)
+
+// dotsVector takes at least four rows of at least one number.
+//
+//go:noescape
+func dotsVector(dst, v, x *float32, n, width int)

@@ -49,3 +49,5 @@ func sumFields256(sum, x *float32, dim, width int) { panic(noVector) }
 func fieldsGrad256(sum, x *float32, dim, width int, dx *float32, dy float32, add bool) {
 	panic(noVector)
 }
+
+func dotsVector(dst, v, x *float32, n, width int) { panic(noVector) }

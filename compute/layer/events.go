@@ -11,11 +11,13 @@ type Spans []int32
 
 // Of returns the rows of a sample.
 func (s Spans) Of(i int) (lo, hi int) {
-	if len(s) == 2 {
+	if s.shared() {
 		i = 0
 	}
 	return int(s[i]), int(s[i+1])
 }
+
+func (s Spans) shared() bool { return len(s) == 2 }
 
 // Rows is the number of events.
 func (s Spans) Rows() int { return int(s[len(s)-1]) }
@@ -31,27 +33,6 @@ func Softmax(x []float32) {
 func SoftmaxGrad(g, y []float32) {
 	if len(y) > 0 {
 		kernel.SoftmaxRowsGrad(g, y, len(y))
-	}
-}
-
-// AddWeighted adds the first rows of x to sum, each times its weight.
-func AddWeighted(sum, weights, x []float32) {
-	for j, w := range weights {
-		kernel.Axpy(w, x[j*len(sum):][:len(sum)], sum)
-	}
-}
-
-// Dots overwrites dst with the products of v and the first rows of x.
-func Dots(dst, v, x []float32) {
-	for j := range dst {
-		dst[j] = kernel.Dot(v, x[j*len(v):][:len(v)])
-	}
-}
-
-// AddOuter adds v times each weight to a row of x.
-func AddOuter(x, weights, v []float32) {
-	for j, w := range weights {
-		kernel.Axpy(w, v, x[j*len(v):][:len(v)])
 	}
 }
 

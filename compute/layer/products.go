@@ -28,16 +28,14 @@ func (l *PairProducts) Forward(y []float32, stride int, x []float32, n int) {
 	for i := range n {
 		row, out := x[i*width:(i+1)*width], y[i*stride:i*stride+l.Pairs()]
 		pair := 0
-		for a := 0; a < width; a += l.Dim {
-			b := a + l.Dim
-			for ; i > 0 && b < l.Shared*l.Dim; b += l.Dim {
-				out[pair] = y[pair]
-				pair++
+		for a := range l.Fields - 1 {
+			b := a + 1
+			if i > 0 && b < l.Shared {
+				pair += copy(out[pair:], y[pair:][:l.Shared-b])
+				b = l.Shared
 			}
-			for ; b < width; b += l.Dim {
-				out[pair] = kernel.Dot(row[a:a+l.Dim], row[b:b+l.Dim])
-				pair++
-			}
+			kernel.Dots(out[pair:][:l.Fields-b], row[a*l.Dim:][:l.Dim], row[b*l.Dim:])
+			pair += l.Fields - b
 		}
 	}
 }
@@ -71,13 +69,12 @@ func (l *PairProducts) Backward(dx, dy []float32, stride int) {
 	for i := range len(l.x) / width {
 		row, d := l.x[i*width:(i+1)*width], dx[i*width:(i+1)*width]
 		g := dy[i*stride : i*stride+l.Pairs()]
-		pair := 0
-		for a := 0; a < width; a += l.Dim {
-			for b := a + l.Dim; b < width; b += l.Dim {
-				kernel.Axpy(g[pair], row[b:b+l.Dim], d[a:a+l.Dim])
-				kernel.Axpy(g[pair], row[a:a+l.Dim], d[b:b+l.Dim])
-				pair++
-			}
+		for a := range l.Fields - 1 {
+			own, later := a*l.Dim, (a+1)*l.Dim
+			weights := g[:l.Fields-1-a]
+			kernel.AddWeighted(d[own:later], weights, row[later:])
+			kernel.AddOuter(d[later:], weights, row[own:later])
+			g = g[len(weights):]
 		}
 	}
 }

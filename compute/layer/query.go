@@ -71,11 +71,11 @@ func (l *QueryAttention) Forward(p [][]float32, y, x, q, token []float32, spans 
 		from, n := len(l.a), hi-lo
 		l.a = slices.Grow(l.a, n+own)[:from+n+own]
 		a, probe, mixed := l.a[from:], l.probe[at*m:][:m], l.mixed[at*m:][:m]
-		Dots(a[:n], probe, x[lo*m:])
-		Dots(a[n:], probe, token[own*i*m:])
+		kernel.Dots(a[:n], probe, x[lo*m:])
+		kernel.Dots(a[n:], probe, token[own*i*m:])
 		Softmax(a)
-		AddWeighted(mixed, a[:n], x[lo*m:])
-		AddWeighted(mixed, a[n:], token[own*i*m:])
+		kernel.AddWeighted(mixed, a[:n], x[lo*m:])
+		kernel.AddWeighted(mixed, a[n:], token[own*i*m:])
 	}
 	l.narrow(y, l.mixed, p[1])
 }
@@ -113,16 +113,16 @@ func (l *QueryAttention) Backward(p, dp [][]float32, dx, dq, dToken, dy []float3
 		n := hi - lo
 		a, probe, g := rest[:n+own], l.probe[at*m:][:m], l.gradient[at*m:][:m]
 		rest, l.da = rest[len(a):], Grow(l.da, len(a))
-		Dots(l.da[:n], g, l.x[lo*m:])
-		Dots(l.da[n:], g, l.token[own*i*m:])
+		kernel.Dots(l.da[:n], g, l.x[lo*m:])
+		kernel.Dots(l.da[n:], g, l.token[own*i*m:])
 		SoftmaxGrad(l.da, a)
-		AddOuter(dx[lo*m:], a[:n], g)
-		AddOuter(dx[lo*m:], l.da[:n], probe)
-		AddOuter(dToken[own*i*m:], a[n:], g)
-		AddOuter(dToken[own*i*m:], l.da[n:], probe)
+		kernel.AddOuter(dx[lo*m:], a[:n], g)
+		kernel.AddOuter(dx[lo*m:], l.da[:n], probe)
+		kernel.AddOuter(dToken[own*i*m:], a[n:], g)
+		kernel.AddOuter(dToken[own*i*m:], l.da[n:], probe)
 		clear(g) // from here on it is the gradient of the probe
-		AddWeighted(g, l.da[:n], l.x[lo*m:])
-		AddWeighted(g, l.da[n:], l.token[own*i*m:])
+		kernel.AddWeighted(g, l.da[:n], l.x[lo*m:])
+		kernel.AddWeighted(g, l.da[n:], l.token[own*i*m:])
 	}
 	kernel.Scale(headScale(m, l.Heads), l.gradient)
 	l.weightGrad(dp[0], l.q, l.gradient)

@@ -1,6 +1,8 @@
 package layer
 
 import (
+	"slices"
+
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/onnx"
@@ -21,13 +23,36 @@ type TargetAttention struct {
 
 	query Linear
 	spans Spans
+	// scoring says that no Backward follows, so all pieces use the beginning of the buffers.
+	scoring bool
 	// A pair is a sample with one of its events. In training, the pairs are the events.
-	sample                []int32
-	k, q, product         []float32 // [pairs, Width]
-	hidden, active, extra []float32 // [pairs, Dice.Width]
-	ofQuery               []float32 // [n, Dice.Width]
-	a, da                 []float32 // [pairs]
+	pieces  []pairPiece
+	sample  []int32   // of each pair
+	k, q    []float32 // the caller's
+	ofQuery []float32 // [n, Dice.Width]
+
+	product      []float32 // [pairs, Width]
+	hidden, open []float32 // [pairs, Dice.Width]
+	a, da        []float32 // [pairs]
+
+	ofKeys, active []float32 // [pairs of a piece, Dice.Width]
+	back           targetScratch
 }
+
+// pairPiece is the samples that go through several steps together, while their values are in a near cache.
+type pairPiece struct {
+	first, end int     // the samples
+	sample     []int32 // of each pair
+	at         int     // the first pair's row in the buffers
+}
+
+// of returns the piece's rows of a buffer.
+func (c pairPiece) of(buffer []float32, width int) []float32 {
+	return buffer[c.at*width:][:len(c.sample)*width]
+}
+
+// piecePairs is from how many pairs on a piece is complete. Fewer would not pay for the calls of the products.
+const piecePairs = 256
 
 // Params lists Wq, b, Wk, Wp, w and the tensors of Dice.
 func (t *TargetAttention) Params(prefix string) []Param {
@@ -39,36 +64,112 @@ func (t *TargetAttention) Params(prefix string) []Param {
 		{Name: prefix + ".score", Shape: []int{1, h}, Init: Xavier(h, 1)}}, t.Dice.Params(prefix+".dice")...)
 }
 
+// OnlyScores implements Scorer.
+func (t *TargetAttention) OnlyScores([][]float32, Weights) { t.scoring = true }
+
+// Same implements Scorer. The spans already tell whether the samples share their events.
+func (t *TargetAttention) Same(int) {}
+
 // Forward computes u [n, Width] from the events k and the candidates q [n, Width].
 func (t *TargetAttention) Forward(p [][]float32, u, k, q []float32, spans Spans, train bool) {
-	d, h, n := t.Width, t.Dice.Width, len(q)/t.Width
-	t.query.In, t.query.Out, t.spans, t.k, t.sample = d, h, spans, k, t.sample[:0]
+	d, h := t.Width, t.Dice.Width
+	n := len(q) / d
+	t.spans, t.k, t.q = spans, k, q
+	rows := t.cut(n)
+	t.product = Grow(t.product, rows*d)
+	t.hidden, t.open, t.a = Grow(t.hidden, rows*h), Grow(t.open, rows*h), Grow(t.a, rows)
+
+	t.query.In, t.query.Out = d, h
+	t.ofQuery = Grow(t.ofQuery, n*h)
+	t.query.Forward(t.ofQuery, q, p[0], p[1], n)
+	clear(u)
+	if !train || t.Dice.Fixed || rows < 2 {
+		t.Dice.assume(p[5:], t.hidden)
+		for _, c := range t.pieces {
+			t.hide(p, c)
+			t.weigh(p, c, u)
+		}
+		return
+	}
+	for _, c := range t.pieces {
+		t.hide(p, c)
+	}
+	t.Dice.observe(p[5:], t.hidden)
+	for _, c := range t.pieces {
+		t.weigh(p, c, u)
+	}
+}
+
+// cut lists the pairs and the pieces of n samples, and returns how many rows the buffers need.
+func (t *TargetAttention) cut(n int) (rows int) {
+	pairs := t.spans.Rows()
+	if t.spans.shared() {
+		pairs *= n
+	}
+	t.sample = slices.Grow(t.sample[:0], pairs)
+	t.pieces = t.pieces[:0]
+	first, from := 0, 0
 	for i := range n {
-		for lo, hi := spans.Of(i); lo < hi; lo++ {
+		for lo, hi := t.spans.Of(i); lo < hi; lo++ {
 			t.sample = append(t.sample, int32(i))
 		}
+		if len(t.sample)-from < piecePairs && i < n-1 {
+			continue
+		}
+		c := pairPiece{first: first, end: i + 1, sample: t.sample[from:]}
+		if !t.scoring {
+			c.at = from
+		}
+		if len(c.sample) > 0 {
+			t.pieces = append(t.pieces, c)
+		}
+		rows = max(rows, c.at+len(c.sample))
+		first = c.end
+		from = len(t.sample)
 	}
-	pairs, events := len(t.sample), len(k)/d
-	t.q, t.product, t.hidden, t.extra = Grow(t.q, pairs*d), Grow(t.product, pairs*d), Grow(t.hidden, pairs*h), Grow(t.extra, pairs*h)
-	t.ofQuery, t.a = Grow(t.ofQuery, n*h), Grow(t.a, pairs)
-	t.query.Forward(t.ofQuery, q, p[0], p[1], n)
-	kernel.GatherRows(t.q, d, q, d, t.sample)
-	kernel.GatherRows(t.hidden, h, t.ofQuery, h, t.sample)
-	gemm.Gemm(false, true, events, h, d, k, d, p[2], d, t.extra, h, false)
+	return rows
+}
+
+// events returns the rows of k that a piece reads.
+func (t *TargetAttention) events(c pairPiece) []float32 {
+	lo, _ := t.spans.Of(c.first)
+	_, hi := t.spans.Of(c.end - 1)
+	return t.k[lo*t.Width : hi*t.Width]
+}
+
+// hide computes the input of Dice.
+func (t *TargetAttention) hide(p [][]float32, c pairPiece) {
+	d, h := t.Width, t.Dice.Width
+	k := t.events(c)
+	pairs, events := len(c.sample), len(k)/d
+	if c.first == 0 || !t.spans.shared() {
+		t.ofKeys = Grow(t.ofKeys, events*h)
+		gemm.Gemm(false, true, events, h, d, k, d, p[2], d, t.ofKeys, h, false)
+	}
+	product, hidden := c.of(t.product, d), c.of(t.hidden, h)
+	kernel.GatherRows(product, d, t.q, d, c.sample)
+	kernel.GatherRows(hidden, h, t.ofQuery, h, c.sample)
 	for at := 0; at < pairs; at += events { // once, unless the samples share their history
-		kernel.Mul(t.product[at*d:][:len(k)], t.q[at*d:][:len(k)], k)
-		kernel.Add(t.hidden[at*h:][:events*h], t.extra[:events*h])
+		part := product[at*d:][:len(k)]
+		kernel.Mul(part, part, k)
+		kernel.Add(hidden[at*h:][:len(t.ofKeys)], t.ofKeys)
 	}
-	gemm.Gemm(false, true, pairs, h, d, t.product, d, p[3], d, t.hidden, h, true)
-	t.active = t.Dice.Forward(p[5:], t.hidden, train)
-	gemm.Gemm(false, true, pairs, 1, h, t.active, h, p[4], h, t.a, 1, false)
-	clear(u)
-	for i, a := 0, t.a; i < n; i++ {
-		lo, hi := spans.Of(i)
+	gemm.Gemm(false, true, pairs, h, d, product, d, p[3], d, hidden, h, true)
+}
+
+// weigh computes the weights of the events, and adds their sums to u.
+func (t *TargetAttention) weigh(p [][]float32, c pairPiece, u []float32) {
+	d, h := t.Width, t.Dice.Width
+	a := c.of(t.a, 1)
+	t.active = Grow(t.active, len(a)*h)
+	t.Dice.forward(t.active, c.of(t.open, h), c.of(t.hidden, h))
+	gemm.Gemm(false, true, len(a), 1, h, t.active, h, p[4], h, a, 1, false)
+	for i := c.first; i < c.end; i++ {
+		lo, hi := t.spans.Of(i)
 		if !t.Plain {
 			Softmax(a[:hi-lo])
 		}
-		AddWeighted(u[i*d:][:d], a[:hi-lo], k[lo*d:])
+		kernel.AddWeighted(u[i*d:][:d], a[:hi-lo], t.k[lo*d:])
 		a = a[hi-lo:]
 	}
 }
@@ -87,34 +188,4 @@ func (t *TargetAttention) Graph(g *onnx.Graph, p []onnx.Value, k, q, mask onnx.V
 		a = MaskedSoftmax(g, a, mask)
 	}
 	return g.Sum(g.Do("Mul", keys, g.Reshape(a, -1, events, 1)), 1)
-}
-
-// Backward overwrites dp, dk and dq, given du. share is that of MLP.
-func (t *TargetAttention) Backward(p, dp [][]float32, dk, dq, du []float32, share float32) {
-	d, h, events := t.Width, t.Dice.Width, len(t.sample)
-	t.da = Grow(t.da, events)
-	clear(dk)
-	for i := range len(du) / d {
-		lo, hi := t.spans.Of(i)
-		Dots(t.da[lo:hi], du[i*d:][:d], t.k[lo*d:])
-		AddOuter(dk[lo*d:], t.a[lo:hi], du[i*d:][:d])
-		if !t.Plain {
-			SoftmaxGrad(t.da[lo:hi], t.a[lo:hi])
-		}
-	}
-	dHidden, dProduct := t.extra, t.product
-	gemm.Gemm(true, false, 1, h, events, t.da, 1, t.active, h, dp[4], h, false)
-	gemm.Gemm(false, false, events, h, 1, t.da, 1, p[4], h, dHidden, h, false)
-	t.Dice.Backward(dp[5:], dHidden, share)
-	gemm.Gemm(true, false, h, d, events, dHidden, h, t.k, d, dp[2], d, false)
-	gemm.Gemm(true, false, h, d, events, dHidden, h, t.product, d, dp[3], d, false)
-	gemm.Gemm(false, false, events, d, h, dHidden, h, p[2], d, dk, d, true)
-	gemm.Gemm(false, false, events, d, h, dHidden, h, p[3], d, dProduct, d, false)
-	clear(t.ofQuery)
-	kernel.ScatterRows(t.ofQuery, h, dHidden, h, t.sample)
-	t.query.Backward(dq, dp[0], dp[1], t.ofQuery, p[0])
-	kernel.Mul(t.q, t.q, dProduct)
-	kernel.Add(dk, t.q)
-	kernel.Mul(dProduct, dProduct, t.k)
-	kernel.ScatterRows(dq, d, dProduct, d, t.sample)
 }

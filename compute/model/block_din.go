@@ -18,7 +18,7 @@ func buildTargetAttention(b *site) (op, error) {
 		return op{}, err
 	}
 	h, l := events.history, &layer.TargetAttention{Width: events.width(), Dice: layer.Dice{Width: cmp.Or(b.AttentionDim, 32), Fixed: b.spec.FixedBatchNorm}, Plain: b.NoSoftmax}
-	u := b.step(op{shape: events.shape, reduces: true, params: l.Params(b.Name), flops: (4*h.Last + 2) * l.Width * (l.Dice.Width + 1),
+	u := b.step(op{shape: events.shape, reduces: true, params: l.Params(b.Name), scorer: l, flops: (4*h.Last + 2) * l.Width * (l.Dice.Width + 1),
 		forward:  func(c *call) []float32 { l.Forward(c.p, c.result(), c.x[0], c.x[1], h.spans, c.in.Train); return c.y },
 		backward: func(c *call) { l.Backward(c.p, c.dp, c.dx[0], c.dx[1], c.dy, c.in.Share) },
 		graph:    func(g *onnx.Graph, p, x []onnx.Value) onnx.Value { return l.Graph(g, p, x[0], x[1], h.mask, h.Last) },

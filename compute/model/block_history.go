@@ -132,7 +132,7 @@ func buildPool(b *site) (op, error) {
 					weights[hi-1-d] = prior[d] + c.p[0][d]
 				}
 				layer.Softmax(weights[lo:hi])
-				layer.AddWeighted(row(c.y, i, width), weights[lo:hi], c.x[0][lo*width:])
+				kernel.AddWeighted(row(c.y, i, width), weights[lo:hi], c.x[0][lo*width:])
 			}
 			return c.y
 		},
@@ -142,8 +142,8 @@ func buildPool(b *site) (op, error) {
 			for i := range c.n {
 				lo, hi := h.spans.Of(i)
 				dw, dy := dWeights[:hi-lo], row(c.dy, i, width)
-				layer.AddOuter(c.dx[0][lo*width:], weights[lo:hi], dy)
-				layer.Dots(dw, dy, c.x[0][lo*width:])
+				kernel.AddOuter(c.dx[0][lo*width:], weights[lo:hi], dy)
+				kernel.Dots(dw, dy, c.x[0][lo*width:])
 				layer.SoftmaxGrad(dw, weights[lo:hi])
 				for j, g := range dw {
 					c.dp[0][len(dw)-1-j] += g
