@@ -9,7 +9,7 @@
 // keeps a tile of C in registers. Rows and columns missing at C's edges are
 // computed on filler and dropped. A product of one row or column has nothing to
 // gain from tiles and goes its own way (row.go); so do products so small or narrow
-// that packing would cost more than it saves (batched.go). With AVX-512 all
+// that packing would cost more than it saves (batched.go, slim.go). With AVX-512 all
 // products but those of one row or column go one way, which packs only what is
 // slow to read (wide.go), or takes broader tiles (broad.go). The zeros of an operand that has many
 // are left out (sparse.go).
@@ -173,6 +173,10 @@ func multiply(m, n, k int, a, b operand, c []float32, ldc int, accumulate bool, 
 	case n == 1:
 		// The transposed product; a*b and b*a have the same bits.
 		multiplyRow(s, m, k, b.transposed(), a.transposed(), c, ldc, accumulate)
+		e.apply(c, m, n, ldc, j0)
+		return
+	case slim(m, n, k, a, b):
+		multiplySlim(s, m, n, k, a, b, c, ldc, accumulate)
 		e.apply(c, m, n, ldc, j0)
 		return
 	}

@@ -72,6 +72,8 @@ func TestGemmHasTheBitsOfTheDefinitionOnEveryPath(t *testing.T) {
 	}
 	// These take broad tiles of each width, with rows and columns left over.
 	shapes = append(shapes, [][3]int{{31, 49, 1}, {64, 64, 2}, {33, 67, 259}, {62, 90, 7}, {30, 100, 3}, {37, 170, 6}, {30, 390, 5}}...)
+	// These take slim tiles.
+	shapes = append(shapes, [][3]int{{2, 8, 1}, {8, 10, 500}, {45, 8, 45}, {16, 15, 9}, {131, 9, 8}}...)
 	for _, s := range shapes {
 		m, n, k := s[0], s[1], s[2]
 		for flags := range 8 {
