@@ -28,6 +28,8 @@ const (
 	// frappe and ratings gain nothing from a pipeline depth of 0, and a generated log with 39 fields little. Above it, such logs
 	// gain much. See "The length of a training and the pipeline depth" in e2e/measure/README.md.
 	freshRecords = 500_000
+	// attentionEpochs is how many epochs the cost of a history leaves at least. Large sets lose by fewer even without a history.
+	attentionEpochs = 7
 	// packedRows is above how many rows these are stored in fewer bits.
 	packedRows = 1_000_000
 	// IDValues is above how many values a field is an id. Counts this small are exact, however the data are read.
@@ -51,7 +53,8 @@ var versionRules = []defaultRule{
 var lengthRules = []defaultRule{
 	{autoEpochs, cases{
 		{"The job has `spec.search`, `mode: async` or a retrieval task.", "As many as fit into 7,200 × √R records, from 1 to 30. That budget is kept between 5 and 20 million records."},
-		{otherwise, "The same, but the budget is the largest of 6,000 × √R / C, 5 million / C and 3 × R, up to 20 million. C is the cost of a record: (fields + 25) / 35, for 10 to 40 fields."},
+		{otherwise, "The same, but the budget is the largest of 6,000 × √R / C, 5 million / C and 3 × R, up to 20 million. C is the cost of a record: (fields + 25) / 35, for 10 to 40 fields. " +
+			"With `history: din`, each field from the 11th to the 20th counts as `history_length` / 5 more, which never takes the epochs below 7."},
 	}, "A model gains most while its learning rate falls, so a short schedule beats the first epochs of a long one.",
 		func(r resolver) any { return r.epochsIn(min(r.recordsToTrain(), 20_000_000), 30) }},
 	{autoSearchEpochs, always("As `train.epochs`"), "The supernet needs as much training as the final model.",
@@ -322,7 +325,21 @@ func (r resolver) recordsToTrain() int64 {
 	fields := min(max(len(r.Data.ResolvedFields()), 10), 40)
 	cost := float64(fields+25) / 35
 	budget := max(5_000_000, 6000*math.Sqrt(float64(r.Records)))
-	return max(int64(budget/cost), 3*r.Records)
+	plain := max(int64(budget/cost), 3*r.Records)
+	withEvents := int64(budget / (cost + r.eventsAsFields(fields)/35))
+	return min(plain, max(withEvents, attentionEpochs*r.Records))
+}
+
+// eventsAsFields returns how many fields the attention of DIN counts for in the cost of a record. The attention learns slowly, so
+// it must not shorten a training in which it decides. Last.fm and Beauty, with 5 and 6 fields, lose by fewer epochs, and KuaiRand,
+// with 19, does not. See "Histories and the length of a training" in e2e/measure/README.md.
+func (r resolver) eventsAsFields(fields int) float64 {
+	if r.Model.History != "din" {
+		return 0
+	}
+	// An event costs as much as two fields, of which a tenth counts for each field from the eleventh to the twentieth.
+	events := cmp.Or(r.Model.HistoryLength, model.DefaultEvents)
+	return float64(2*events*min(fields-10, 10)) / 10
 }
 
 // epochsIn returns how many epochs fit into so many records, up to most.
