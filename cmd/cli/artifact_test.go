@@ -330,6 +330,7 @@ func TestArtifactPredictsWhatTheServersDid(t *testing.T) {
 		"shared scales": {sets: []string{"spec.embedding={precision: int3, scales: [0.01]}"}},
 		"head":          {sets: []string{"spec.embedding={method: hash, buckets: 20, width: 4, precision: int1, head: {min_count: 3, precision: int4}}"}},
 		"bf16 and dcn":  {sets: []string{"spec.model.name=dcnv2", "spec.train.compute=bf16"}},
+		"int8":          {sets: []string{"spec.model.hidden=[16, 16]", "spec.train.compute=int8"}},
 		"searched": {[]int{1, 8, 3, 2, 4, 1}, []string{"spec.embedding.tables=per_field",
 			"spec.search={budget: {fraction: 0.5}, pruning: {}}"}},
 		"searched, with a vector for dropped rows": {[]int{1, 8, 3, 2, 4, 1}, []string{"spec.embedding.tables=per_field",
@@ -358,6 +359,9 @@ func TestArtifactPredictsWhatTheServersDid(t *testing.T) {
 				manifest, err := artifact.Write(t.Context(), dir, about, artifact.FromServers(m.client, m.routes, m.at, about.Tensors))
 				if err != nil {
 					t.Fatal(err)
+				}
+				if strings.Contains(string(about.Job), `"compute":"int8"`) {
+					t.Error("the manifest has compute: int8, which earlier releases refuse")
 				}
 				got := files(t, dir)
 				if want == nil {

@@ -14,6 +14,8 @@
 // slow to read (wide.go), or takes broader tiles (broad.go). The zeros of an operand that has many
 // are left out (sparse.go).
 //
+// Training may instead multiply operands that are rounded to bytes (bytes.go).
+//
 // A large product uses the caller's share of the thread budget (package parallel). Gemm is safe for concurrent use on distinct destinations.
 package gemm
 

@@ -18,6 +18,8 @@ type Deferred struct {
 type term struct {
 	in, out       int
 	x, dy, dw, db []float32
+	// bytes has x and dy if they were rounded.
+	bytes *byteLinear
 }
 
 // Begin comes before the forward pass of samples that begin at a place in their lane.
@@ -56,17 +58,22 @@ func DeferredSums(tasks []func(), parts []*Deferred, threads int) []func() {
 		blocks := (threads*t.in*t.out + weights/2) / weights
 		blocks = max(1, min(blocks, t.out/blockOutputs))
 		for b := 0; b < blocks && t.in > 0; b++ {
-			lo, hi := b*t.out/blocks, (b+1)*t.out/blocks
-			tasks = append(tasks, func() { sumWeights(parts, i, lo, hi) })
+			from, to := b*strips(t.out)/blocks, (b+1)*strips(t.out)/blocks
+			tasks = append(tasks, func() { sumWeights(parts, i, from, to) })
 		}
 	}
 	return append(tasks, func() { sumBiases(parts) })
 }
 
-// sumWeights computes the weight gradients of the outputs [lo, hi) of a term.
-func sumWeights(parts []*Deferred, term, lo, hi int) {
+// sumWeights computes the weight gradients of a term, for the outputs in the strips [from, to).
+func sumWeights(parts []*Deferred, term, from, to int) {
 	for p, part := range parts {
 		t := &part.terms[term]
+		if t.bytes != nil {
+			bytePass{byteLinear: t.bytes, result: t.dw, goesOn: p > 0}.weightStrips(from, to)
+			continue
+		}
+		lo, hi := from*gemm.ByteStrip, min(to*gemm.ByteStrip, t.out)
 		gemm.Gemm(true, false, hi-lo, t.in, len(t.x)/t.in, t.dy[lo:], t.out, t.x, t.in, t.dw[lo*t.in:], t.in, p > 0)
 	}
 }

@@ -14,6 +14,7 @@ type Body interface {
 	Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value
 	Width() int
 	UseBF16()
+	UseInt8(*Int8)
 }
 
 // Headed is a Body with a Linear at its end, to one value per sample.

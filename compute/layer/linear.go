@@ -23,6 +23,8 @@ type Linear struct {
 	same   int
 	// narrowed computes in the layer's place, unless it is nil.
 	narrowed *narrowed
+	// bytes is nil unless UseInt8 has applied.
+	bytes *byteLinear
 }
 
 // Continue says that the samples of the next Backward follow those of the last
@@ -45,6 +47,11 @@ func (l *Linear) forward(y, x, w, b []float32, n int, relu bool) {
 	if l.narrowed != nil {
 		l.narrowed.forward(y, x, w, b, n, l.same, relu)
 		l.same = 0
+		return
+	}
+	if bytes := l.inBytes(); bytes != nil {
+		bytes.begin(w, n, l.goesOn, l.deferred)
+		bytes.forward(y, x, b, relu)
 		return
 	}
 	e := gemm.Epilogue{Bias: b, ReLU: relu}
@@ -88,7 +95,7 @@ func (l *Linear) Graph(g *onnx.Graph, x, w, b onnx.Value) onnx.Value {
 // in ascending order, and, unless dx is nil, dx [n, In] = dy w; dy is [n, Out].
 func (l *Linear) Backward(dx, dw, db, dy, w []float32) {
 	if l.deferred != nil {
-		l.deferred.terms = append(l.deferred.terms, term{l.In, l.Out, l.x, dy, dw, db})
+		l.deferred.terms = append(l.deferred.terms, term{l.In, l.Out, l.x, dy, dw, db, l.inBytes()})
 		l.inputGrad(dx, dy, w)
 		return
 	}
@@ -114,18 +121,23 @@ func (l *Linear) backward(dx, dw, dy, w []float32) {
 		l.narrowed.backward(dx, dw, dy)
 		return
 	}
-	if l.goesOn {
+	l.inputGrad(dx, dy, w)
+	switch bytes := l.inBytes(); {
+	case bytes != nil:
+		bytes.weightGrad(dw, l.goesOn)
+	case l.goesOn:
 		gemm.Gemm(true, false, l.Out, l.In, n, dy, l.Out, l.x, l.In, dw, l.In, true)
-	} else {
+	default:
 		l.multiply(true, false, l.Out, l.In, n, dy, l.Out, l.x, l.In, dw, l.In, gemm.Epilogue{})
 	}
 	l.goesOn = false
-	l.inputGrad(dx, dy, w)
 }
 
 // inputGrad overwrites dx, unless that is nil.
 func (l *Linear) inputGrad(dx, dy, w []float32) {
-	if dx != nil {
+	if bytes := l.inBytes(); bytes != nil {
+		bytes.inputGrad(dx, dy)
+	} else if dx != nil {
 		n := len(l.x) / l.In
 		check("input gradient of the linear layer", len(dx), n*l.In)
 		l.multiply(false, false, n, l.In, l.Out, dy, l.Out, w, l.In, dx, l.In, gemm.Epilogue{})

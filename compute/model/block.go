@@ -146,8 +146,9 @@ type op struct {
 	// same returns how many of the first results are equal in all samples, given c.same.
 	same   func(c *call) int
 	scorer layer.Scorer
-	// useBF16 serves SetCompute, and onlyInputs OnlyDimensions.
+	// useBF16 and useInt8 serve SetCompute, and onlyInputs OnlyDimensions.
 	useBF16    func()
+	useInt8    func(*layer.Int8)
 	onlyInputs func(used []bool)
 	// goOn and pieceSamples serve Separate. A block with parameters needs goOn for that, and wholeLanes rules it out.
 	wholeLanes   bool

@@ -45,5 +45,6 @@ func buildCrossV2(b *site) (op, error) {
 	l := &layer.CrossNetV2{Width: in.width(), Layers: layers}
 	o := stack(b, l, in)
 	o.scorer, o.useBF16 = l, func() { l.BF16 = true }
+	o.useInt8 = l.UseInt8
 	return o, nil
 }

@@ -3,6 +3,7 @@ package model
 import (
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -103,11 +104,41 @@ func TestBF16GradientsAreCloseToF32(t *testing.T) {
 	}
 }
 
-func TestBF16StepAllocatesNothing(t *testing.T) {
+// A rounded number is off by up to a 45th of the largest one in its row or column. Scores must not be off at all.
+func TestInt8RoundsOnlyInTraining(t *testing.T) {
+	for _, s := range roundingSpecs(40, 30) {
+		s.BatchNorm = false
+		exact, rounded := newRoundingBatch(t, s, F32, 200), newRoundingBatch(t, s, Int8, 200)
+		if !MultipliesBytes(rounded.model) {
+			continue
+		}
+		exact.step()
+		rounded.step()
+		var diff, size float64
+		got := slices.Concat(slices.Concat(rounded.gradients, rounded.dColumns)...)
+		for i, v := range slices.Concat(slices.Concat(exact.gradients, exact.dColumns)...) {
+			diff += float64(v-got[i]) * float64(v-got[i])
+			size += float64(v) * float64(v)
+		}
+		if off := math.Sqrt(diff / size); !(off < 0.25) || off == 0 {
+			t.Errorf("%s: the gradients are off by %v", s.Name, off)
+		}
+		x := exact.input(0, 200, false)
+		same(t, s.Name+": scores", [][]float32{rounded.model.Forward(exact.params, x)}, [][]float32{exact.model.Forward(exact.params, x)})
+	}
+}
+
+func TestARoundingStepAllocatesNothing(t *testing.T) {
+	for _, compute := range []string{BF16, Int8} {
+		t.Run(compute, func(t *testing.T) { checkStepAllocatesNothing(t, compute) })
+	}
+}
+
+func checkStepAllocatesNothing(t *testing.T, compute string) {
 	if raced {
 		t.Skip("allocations cannot be counted under the race detector")
 	}
-	b := newRoundingBatch(t, Spec{Name: "deepfm", EmbeddingDim: 4, Hidden: []int{33, 20}}, BF16, 50)
+	b := newRoundingBatch(t, Spec{Name: "deepfm", EmbeddingDim: 4, Hidden: []int{33, 20}}, compute, 50)
 	x := b.input(0, 50, true)
 	step := func() {
 		logits := b.model.Forward(b.params, x)
@@ -132,7 +163,7 @@ func TestSetComputeRefuses(t *testing.T) {
 		if err := SetCompute(m, s.Name, c.compute); !errors.Is(err, ErrSpec) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s in %s: %v, want %q", c.model, c.compute, err, c.want)
 		}
-		for _, compute := range []string{"", F32} {
+		for _, compute := range []string{"", F32, Int8} {
 			if err := SetCompute(m, s.Name, compute); err != nil {
 				t.Errorf("%s in %q: %v", c.model, compute, err)
 			}

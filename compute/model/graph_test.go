@@ -16,7 +16,7 @@ func TestGraphs(t *testing.T) {
 	seen := map[string]bool{}
 	for i, s := range specs() {
 		seen[s.Name] = true
-		for _, compute := range Computes() {
+		for _, compute := range []string{F32, BF16} {
 			t.Run(fmt.Sprintf("%02d_%s_%s", i, s.Name, compute), func(t *testing.T) { checkGraph(t, s, signature(4), compute) })
 		}
 	}

@@ -52,6 +52,8 @@ type Input struct {
 	// Train selects the lane's own BatchNorm statistics and dropout; Backward may
 	// only follow a Forward in training.
 	Train bool
+	// Unrounded makes a model with Int8 compute in float32, as it always does outside of training.
+	Unrounded bool
 	// Share is N divided by the samples of the global batch.
 	Share float32
 	// Stream is the lane's random stream, of (seed, step, lane).
@@ -76,7 +78,7 @@ type Model interface {
 
 // Separate is a model whose samples have nothing to do with each other, so that
 // a lane's may go forward and backward some at a time, in their order. The bits
-// are those of all at once.
+// are those of all at once, but see MultipliesBytes.
 type Separate interface {
 	Model
 	// Continue says that the samples of the next Forward follow those of the last

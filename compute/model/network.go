@@ -22,7 +22,8 @@ type network struct {
 	described []BlockInfo
 	blocks    []placed
 
-	in Input // of the last Forward
+	in   Input // of the last Forward
+	int8 layer.Int8
 }
 
 // value is an input of the network or the result of a block.
@@ -84,6 +85,7 @@ func (m *network) Params() []Param { return slices.Clip(m.params) }
 
 func (m *network) Forward(p [][]float32, x Input) []float32 {
 	m.in = x
+	m.int8.On, m.int8.Stream = x.Train && !x.Unrounded, x.Stream
 	for c, v := range m.sources {
 		switch {
 		case v.given:

@@ -22,7 +22,7 @@ const (
 	Freeze        Purpose = 10 // layers that are trained
 	Holdout       Purpose = 11 // samples that are held out of the training files
 	Counters      Purpose = 15 // folds of the records, and rounding of large counts
-	Rounding      Purpose = 16 // stochastic rounding of rows that are stored in fewer bits
+	Rounding      Purpose = 16 // stochastic rounding of rows that are stored in fewer bits, and of the operands of products of bytes
 	Supernet      Purpose = 20 // sampled prefixes
 	Search        Purpose = 21 // candidates of a dimension search
 	Gates         Purpose = 22 // gates of single samples, and their clusters

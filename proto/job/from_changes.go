@@ -30,7 +30,7 @@ func (j *Job) Changes(before *Job) ([]string, error) {
 	}
 	c.dense(before.Spec.Data.Dense, j.Spec.Data.Dense)
 	c.tasks(before.Spec.Data.Tasks, j.Spec.Data.Tasks)
-	for _, d := range differences(leaves(before), leaves(j)) {
+	for _, d := range differences(leaves(before.WithoutInt8()), leaves(j.WithoutInt8())) {
 		otherModel := before.Spec.Model.Name != j.Spec.Model.Name && within(d.Path, "spec.model") && d.Path != "spec.model.name"
 		list, _, _ := strings.Cut(d.Path, "[")
 		if !slices.Contains([]string{"spec.data.fields", "spec.data.dense", "spec.data.tasks"}, list) && !otherModel {

@@ -34,6 +34,7 @@ func TestChangesAreNamed(t *testing.T) {
 	)
 	for _, c := range []struct{ yesterday, today, want string }{
 		{"", "spec.train.seed=3", ""},
+		{"spec.train.compute=int8", "spec.train.compute=f32", ""},
 		{hashed, reordered, ""},
 		{"", "spec.embedding.min_count=3", ""},
 		{"", "spec.data.order=time", ""},

@@ -331,7 +331,7 @@ type Train struct {
 	// Staleness is, in mode async, by how many steps a lane may be ahead of the
 	// slowest one.
 	Staleness *int `json:"staleness,omitempty"`
-	// Compute is f32 (default) or bf16: the format of the operands of the
+	// Compute is f32, bf16 or int8: the format of the operands of the
 	// networks' matrix products.
 	Compute string `json:"compute"`
 	// Transfer is the format in which training sends the networks' matrices and their

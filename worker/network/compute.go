@@ -1,7 +1,9 @@
 package network
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/random"
@@ -20,7 +22,19 @@ func (net *Network) Compute(ctx context.Context, s *Slot) error {
 			return nil
 		}
 	}
-	return net.computeWhole(ctx, s)
+	return net.explained(func() error { return net.computeWhole(ctx, s) })
+}
+
+// explained returns the error of compute. After a NumericalError in int8 it runs compute again in float32, whose error names
+// the cause better: rounding turns an infinity into NaNs.
+func (net *Network) explained(compute func() error) error {
+	err := compute()
+	if _, numerical := errors.AsType[*NumericalError](err); !numerical || !model.MultipliesBytes(net.model) {
+		return err
+	}
+	net.unrounded = true
+	defer func() { net.unrounded = false }()
+	return cmp.Or(compute(), err)
 }
 
 // computeWhole is Compute for all samples of a lane at once.
@@ -75,6 +89,7 @@ func (net *Network) forward(s *Slot, train bool) []float32 {
 	if train {
 		in.Share = float32(n) / float32(s.BatchSize)
 		in.Stream = net.dropStream(s)
+		in.Unrounded = net.unrounded
 	}
 	return net.model.Forward(s.Dense, in)
 }

@@ -125,11 +125,14 @@ func (net *Network) SumRows(ctx context.Context, group ...*Slot) error {
 	}
 	if !net.addLines(group) {
 		for i, s := range group {
-			if err := net.computeWhole(ctx, s); err != nil {
-				return err
+			alone := func() error {
+				if err := net.computeWhole(ctx, s); err != nil {
+					return err
+				}
+				net.addLines(group[i : i+1])
+				return net.guardRows(ctx, s)
 			}
-			net.addLines(group[i : i+1])
-			if err := net.guardRows(ctx, s); err != nil {
+			if err := net.explained(alone); err != nil {
 				return err
 			}
 		}

@@ -72,6 +72,8 @@ type Network struct {
 	names   []string
 	resting []int // see job.Job.RestingFields
 	learned calibration
+	// unrounded is set while a lane that has failed in int8 is computed again.
+	unrounded bool
 
 	input   [][]float32 // see Plan.Room
 	dInput  [][]float32

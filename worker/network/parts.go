@@ -45,15 +45,20 @@ func (net *Network) Divided() bool { return len(net.parts) > 1 }
 func (net *Network) computeParts(s *Slot) (usable bool) {
 	net.lines.load(s)
 	weights := net.sampleWeights(&s.Data)
-	parts := net.parts[:max(1, min(len(net.parts), s.Data.N/partSamples))]
+	unit := 1 // the lane is cut at its multiples
+	if model.MultipliesBytes(net.model) {
+		unit = layer.Int8Samples
+	}
+	units := (s.Data.N + unit - 1) / unit
+	parts := net.parts[:max(1, min(len(net.parts), s.Data.N/partSamples, units))]
 	scatters := 1
 	if !s.index.shared {
 		scatters = max(1, min(len(parts)/2, s.Data.Fields/threadFields))
 	}
 	var tasks []func()
 	for i, p := range parts {
-		p.lo = i * s.Data.N / len(parts)
-		p.hi = (i + 1) * s.Data.N / len(parts)
+		p.lo = i * units / len(parts) * unit
+		p.hi = min((i+1)*units/len(parts)*unit, s.Data.N)
 		net.deferred[i].Begin(p.lo)
 		tasks = append(tasks, func() { p.lossSum = p.computeSamples(s, net.lines, weights, p.lo, p.hi) })
 	}

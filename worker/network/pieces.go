@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/layer"
 	"github.com/fathom-train/fathom/compute/model"
 )
 
@@ -18,6 +19,9 @@ func (net *Network) computePieces(s *Slot) (usable bool) {
 	s.LossSum = 0
 	weights := net.sampleWeights(&s.Data)
 	size := net.separate.PieceSamples()
+	if model.MultipliesBytes(net.model) {
+		size = layer.Int8Samples // the weights are packed once for the lane, so larger pieces gain nothing
+	}
 	for lo := 0; lo < s.Data.N; lo += size {
 		hi := min(lo+size, s.Data.N)
 		if lo > 0 {

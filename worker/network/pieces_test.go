@@ -76,8 +76,9 @@ func TestLaneInPiecesHasTheBitsOfTheWhole(t *testing.T) {
 // It is not parallel, because the number of threads belongs to the process.
 func TestThreadsOfALaneKeepItsBits(t *testing.T) {
 	defer parallel.SetThreads(1)
-	for _, norm := range []string{"true", "false"} {
-		j, err := job.Parse("bench.yaml", []byte(benchJob), []string{"spec.model={name: deepfm, embedding_dim: 18, hidden: [133], dropout: 0.2, batch_norm: " + norm + "}"})
+	for _, c := range []struct{ norm, compute string }{{"true", "f32"}, {"false", "f32"}, {"true", "int8"}} {
+		j, err := job.Parse("bench.yaml", []byte(benchJob), []string{"spec.train.compute=" + c.compute,
+			"spec.model={name: deepfm, embedding_dim: 18, hidden: [133], dropout: 0.2, batch_norm: " + c.norm + "}"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -92,7 +93,7 @@ func TestThreadsOfALaneKeepItsBits(t *testing.T) {
 			return grads
 		}
 		if !slices.Equal(lane(5), lane(1)) {
-			t.Errorf("batch norm %s: five threads give other gradients than one without an index", norm)
+			t.Errorf("%+v: five threads give other gradients than one without an index", c)
 		}
 	}
 }
@@ -123,6 +124,7 @@ func TestALaneHasTheSameBitsOnAnyNumberOfThreads(t *testing.T) {
 		divides bool
 	}{
 		{[]string{deep, "spec.train.positive_weight=3"}, true},
+		{[]string{deep, "spec.train.compute=int8"}, true},
 		{[]string{"spec.model={name: lr}"}, true},
 		{[]string{"spec.model={name: fm, embedding_dim: 35}"}, true},
 		{[]string{"spec.model={name: dnn, embedding_dim: 4, hidden: [64], batch_norm: false}"}, true},

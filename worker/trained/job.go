@@ -83,7 +83,7 @@ func servedJob(j *job.Job, trained []byte, tables []table.Schema, phase uint32) 
 	if err != nil {
 		return nil, err
 	}
-	served := *j
+	served := *j.WithoutInt8()
 	served.Spec.Data.Root, served.Spec.Data.CacheBytes = "", 0
 	served.Spec.Model.FixedBatchNorm = false                                       // only training differs
 	served.Spec.Embedding.Sketches, served.Spec.Embedding.ExactCounts = nil, false // it has no counts

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -15,7 +16,7 @@ import (
 
 // extreme trains a model on a file of 64 records whose numeric field has an
 // absurd value in line 40, behind a record that is left out.
-func extreme(t *testing.T, model, value string) error {
+func extreme(t *testing.T, model, value string, sets ...string) error {
 	t.Helper()
 	var text strings.Builder
 	text.WriteString("label,age,price\n")
@@ -42,7 +43,7 @@ spec:
   data: {format: csv, train: [`+path+`], max_bad_records: 1, fields: [{name: age}, {name: price, type: numeric}]}
   model: `+model+`
   train: {batch_size: 32, lanes: 2}
-`), nil)
+`), sets)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,5 +85,25 @@ func TestAbsurdValueIsNamedWithFieldFileAndLine(t *testing.T) {
 	}
 	if err := extreme(t, "{name: fm, embedding_dim: 4}", "2"); err != nil {
 		t.Errorf("training on usual values: %v", err)
+	}
+}
+
+// There is a single step, so both formats meet the value with the same model.
+func TestInt8ReportsAnAbsurdValueAsFloat32Does(t *testing.T) {
+	folder := regexp.MustCompile(`\S*train\.csv`)
+	for _, value := range []string{"1e30", "3e38"} {
+		for _, norm := range []string{"false", "true"} {
+			message := func(compute string) string {
+				err := extreme(t, "{name: deepfm, embedding_dim: 8, hidden: [16, 16], batch_norm: "+norm+"}", value,
+					"spec.train.compute="+compute, "spec.train.batch_size=64")
+				if _, ok := errors.AsType[*network.NumericalError](err); !ok {
+					t.Fatalf("%s in %s: training ended with %v", value, compute, err)
+				}
+				return folder.ReplaceAllString(err.Error(), "train.csv")
+			}
+			if got, want := message("int8"), message("f32"); got != want {
+				t.Errorf("int8 reports\n%s\nand f32\n%s", got, want)
+			}
+		}
 	}
 }

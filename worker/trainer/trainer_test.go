@@ -360,7 +360,13 @@ func (c *cluster) score(t *testing.T) eval.Result {
 	return eval.Merge([]*eval.Accumulator{acc})
 }
 
-func TestBF16ModelIsTheSameOnEveryProcessor(t *testing.T) {
+func TestRoundingModelsAreTheSameOnEveryProcessor(t *testing.T) {
+	for _, compute := range []string{"bf16", "int8"} {
+		t.Run(compute, func(t *testing.T) { sameOnEveryProcessor(t, compute) })
+	}
+}
+
+func sameOnEveryProcessor(t *testing.T, compute string) {
 	want := ""
 	for _, path := range kernel.Paths() {
 		restore, err := kernel.SetPath(path)
@@ -368,7 +374,7 @@ func TestBF16ModelIsTheSameOnEveryProcessor(t *testing.T) {
 			t.Fatal(err)
 		}
 		// Layers with whole tiles and with edges of them.
-		cl := newCluster(t, parse(t, "spec.train.compute=bf16", "spec.model.hidden=[48, 21]", "spec.train.epochs=1"), 2)
+		cl := newCluster(t, parse(t, "spec.train.compute="+compute, "spec.model.hidden=[48, 21]", "spec.train.epochs=1"), 2)
 		cl.trainAll(t, [][]int{{0, 1}, {2, 3}}, cl.steps())
 		restore()
 		got := cl.hash()
@@ -382,7 +388,7 @@ func TestBF16ModelIsTheSameOnEveryProcessor(t *testing.T) {
 	exact := newCluster(t, parse(t, "spec.model.hidden=[48, 21]", "spec.train.epochs=1"), 2)
 	exact.trainAll(t, [][]int{{0, 1, 2, 3}}, exact.steps())
 	if exact.hash() == want {
-		t.Error("f32 gave the model of bf16")
+		t.Error("f32 gave the same model")
 	}
 }
 

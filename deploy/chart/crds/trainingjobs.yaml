@@ -2778,13 +2778,15 @@ spec:
                     type: number
                   compute:
                     description: The precision of the network's matrix multiplications.
-                      `bf16` rounds their operands to bfloat16, while sums and weights
-                      stay in float32. It is faster on AMD processors with AVX512_BF16.
-                      The model differs slightly from that of `f32`, and is still
-                      bit-identical on every processor.
+                      Weights always stay in float32. `int8` trains on bytes, which
+                      takes about half the time, and scores in float32. `bf16` rounds
+                      the operands to bfloat16, also in scoring, and is faster only
+                      on AMD processors with AVX512_BF16. The model differs slightly
+                      from that of `f32`, and is still bit-identical on every processor.
                     enum:
                     - f32
                     - bf16
+                    - int8
                     type: string
                   dense_optimizer:
                     description: The optimizer of the network's dense parameters.

@@ -49,6 +49,13 @@ func TestOneClusterMixesArchitectures(t *testing.T) {
 		"--set", "spec.model.hidden=[160, 90]", "--set", "spec.train.transfer=bf16-rows")
 }
 
+func TestBytesGiveTheSameModel(t *testing.T) {
+	needBinary(t)
+	t.Parallel()
+	same(t, cluster, process.WriteFile(t, "job.yaml", process.SmallJob), "--set", "spec.data.synthetic.train_rows=4096", "--set", "spec.train.epochs=1",
+		"--set", "spec.train.batch_size=1024", "--set", "spec.model.hidden=[160, 90]", "--set", "spec.train.compute=int8")
+}
+
 // An emulated search takes minutes if it shares the processors, so this test runs alone.
 func TestBudgetsGiveTheSameFiles(t *testing.T) {
 	needBinary(t)

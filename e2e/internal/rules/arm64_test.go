@@ -26,7 +26,7 @@ func TestOnlyReportsDependOnTheArchitecture(t *testing.T) {
 		// What these compute is shown to people, or sizes a cluster, and reaches no model.
 		reports = regexp.MustCompile(`^(cmd/cli|cmd/internal/(show|process|bench|diagnose|chaos)|deploy|worker/report|proto/(job/cost|text/show))[./]`)
 		// These fuse on purpose, as the vector code of all architectures does.
-		fused = regexp.MustCompile(`^compute/(kernel\.FMA\(|gemm\.(chains|tilePortable\(|row\())`)
+		fused = regexp.MustCompile(`^compute/(kernel\.FMA\(|gemm\.(chains|tilePortable\(|row\(|roundByte\(|\(\*(byteTiles|rounding)\)\.\w+Portable\())`)
 	)
 	code, err := exec.Command("go", "tool", "objdump", "-s", "^"+module, binary).Output()
 	if err != nil {
