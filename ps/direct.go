@@ -14,6 +14,16 @@ import (
 // Node returns the server's name.
 func (s *Server) Node() string { return s.cfg.Node }
 
+// Version returns how many steps the server's replica of a shard has applied.
+func (s *Server) Version(run uint64, shard uint32) (version uint64, err error) {
+	_, g, err := s.replicaOf(groupKey{run, shard})
+	if err != nil {
+		return 0, err
+	}
+	g.Inspect(func(state *fsm.State) { version, _ = state.Version() })
+	return version, nil
+}
+
 // Pull waits for the version of a request, and writes each of its tables and dense tensors to a destination of its own.
 func (s *Server) Pull(ctx context.Context, req *wire.PullRequest, to [][]float32) error {
 	start := time.Now()

@@ -67,6 +67,9 @@ func TestDirectCallsGiveTheModelOfTheNetwork(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+			if version, err := c.Version(t.Context()); err != nil || version != step {
+				t.Fatalf("after step %d the shard is at version %d: %v", step, version, err)
+			}
 			for _, version := range []uint64{step - 1, step} {
 				rows := client.Rows{Width: testWidth, Keys: []shard.Key{0, 6, 7, 1 << 40}, Values: make([]float32, 4*testWidth)}
 				dense := make([]float32, 3)

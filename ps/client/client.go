@@ -251,7 +251,7 @@ func (c *Client) Version(ctx context.Context) (uint64, error) {
 	g, ctx := errgroup.WithContext(ctx)
 	for i := range routes {
 		g.Go(func() (err error) {
-			versions[i], err = c.transport.version(ctx, i)
+			versions[i], err = c.version(ctx, i, routes[i])
 			return err
 		})
 	}
@@ -259,4 +259,13 @@ func (c *Client) Version(ctx context.Context) (uint64, error) {
 		return 0, fmt.Errorf("ask the shards for their version: %w", err)
 	}
 	return slices.Min(versions), nil
+}
+
+func (c *Client) version(ctx context.Context, i int, route Route) (uint64, error) {
+	if c.direct(route) {
+		if version, err := c.server.Version(c.run, uint32(route.Shard)); err == nil {
+			return version, nil
+		}
+	}
+	return c.transport.version(ctx, i)
 }

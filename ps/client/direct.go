@@ -10,6 +10,7 @@ import (
 // or copied on the way. A call that it refuses is repeated over the network, where the client waits, retries and reports as always.
 type Server interface {
 	Node() string
+	Version(run uint64, shard uint32) (uint64, error)
 	Pull(ctx context.Context, req *wire.PullRequest, to [][]float32) error
 	Push(ctx context.Context, header wire.PushHeader, push *wire.PushBuilder) error
 }

@@ -118,7 +118,8 @@ func (l *laneColumns) fill(words []uint32, s *embedding.Samples) {
 			ends[field] = at + hi - lo
 			word := uint32(at) << 1
 			if hi-lo <= fewKeys && int(lo)+fewKeys <= len(words) {
-				*(*[fewKeys]shard.Key)(to[at:]) = [fewKeys]shard.Key(from[lo:])
+				few := [fewKeys]shard.Key(from[lo:]) // a direct assignment would call memmove
+				*(*[fewKeys]shard.Key)(to[at:]) = few
 				own := (*[fewKeys]uint32)(words[lo:])
 				own[0], own[1], own[2], own[3] = word|1, word+2, word+4, word+6
 				continue
