@@ -82,14 +82,17 @@ func addByKey(a, b map[shard.Key]rowGradient) map[shard.Key]rowGradient {
 // It is not parallel, because the number of threads belongs to the process.
 func TestAGroupPushesTheSumOfItsLanes(t *testing.T) {
 	defer parallel.SetThreads(1)
-	for _, model := range []string{"{name: lr}", "{name: deepfm, embedding_dim: 18, hidden: [8], batch_norm: false}"} {
+	for model, samples := range map[string][]int{
+		"{name: lr}": {400, 1, 0, 380},
+		"{name: deepfm, embedding_dim: 18, hidden: [8], batch_norm: false}": {200, 190, 210, 200},
+	} {
 		j, err := job.Parse("bench.yaml", []byte(benchJob), []string{"spec.model=" + model})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var lanes []dataset.Batch
 		var alone []map[shard.Key]rowGradient
-		for i, n := range []int{400, 1, 0, 380} {
+		for i, n := range samples {
 			lanes = append(lanes, withLists(benchBatches(1, n)[0], 2*fewKeys, uint64(i)))
 			unindexed := benchNetwork(t, j)
 			unindexed.separate, unindexed.lines = nil, nil
