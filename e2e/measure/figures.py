@@ -27,6 +27,7 @@ import replay
 import screen
 import shop
 import updates
+import width
 from beauty import beauty
 from budgets import autoint, budgets, shapes
 from programs import Result
@@ -157,7 +158,7 @@ def require_idle_cores() -> None:
 
 
 RACES = (headline.million, headline.tail, headline.five_million, headline.kuairand, headline.movielens)
-TIMED = (*RACES, processes, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
+TIMED = (*RACES, processes, onnxruntime, serving, failures, large.large, screen.screen, shop.shop, width.width)
 UNTIMED = (budgets, sizes, published, beauty, batches, logs.logs, carts.carts, rankers.rankers, ranking.ranking, updates.updates)
 INPUTS = (containers.containers, new_items.new_items)
 SEARCHES = (shapes, autoint)
