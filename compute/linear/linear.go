@@ -3,6 +3,7 @@
 package linear
 
 import (
+	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -22,12 +23,16 @@ type entry struct {
 // NewFeatures takes n features by record: record r has the features codes[starts[r]:starts[r+1]], with the values at the same
 // places. Without starts every record has one feature, and without values all are 1.
 func NewFeatures(n int, codes, starts []int32, values []float32) Features {
-	x, sizes, free := Features{make([][]entry, n), make([]float32, n)}, make([]int32, n), make([]entry, len(codes))
+	// A cursor has where the next entry of a feature goes, and the record of the last one.
+	type cursor struct{ next, record int32 }
+	x, cursors, all := Features{make([][]entry, n), make([]float32, n)}, make([]cursor, n), make([]entry, len(codes))
 	for _, f := range codes {
-		sizes[f]++
+		cursors[f].next++
 	}
-	for f, size := range sizes {
-		x.entries[f], free = free[:0], free[size:]
+	var first int32
+	for f, c := range cursors {
+		x.entries[f], cursors[f] = all[first:], cursor{first, -1}
+		first += c.next
 	}
 	var record int32
 	for i, f := range codes {
@@ -37,14 +42,23 @@ func NewFeatures(n int, codes, starts []int32, values []float32) Features {
 		for starts != nil && starts[record+1] <= int32(i) {
 			record++
 		}
-		own, value := x.entries[f], float32(1)
+		c, value := &cursors[f], float32(1)
 		if values != nil {
 			value = values[i]
 		}
-		if last := len(own) - 1; last >= 0 && own[last].record == record { // a list may repeat a value
-			own, value = own[:last], value+own[last].value
+		if c.record == record { // a list may repeat a value
+			c.next--
+			value += all[c.next].value
 		}
-		x.entries[f], x.largest[f] = append(own, entry{record, value}), max(x.largest[f], value, -value)
+		all[c.next] = entry{record, value}
+		*c = cursor{c.next + 1, record}
+		if size := math.Float32frombits(math.Float32bits(value) &^ (1 << 31)); size > x.largest[f] {
+			x.largest[f] = size
+		}
+	}
+	for f, c := range cursors {
+		before := len(all) - len(x.entries[f])
+		x.entries[f] = all[before:c.next]
 	}
 	return x
 }

@@ -7,16 +7,12 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/internal/numbering"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
-
-// fieldsAtOnce bounds the fields of a sample that are measured side by side, each with hash tables of its own.
-const fieldsAtOnce = 16
 
 // numberings keeps the numberings of fields that are done. Growing a new one takes longer than filling it.
 var numberings = sync.Pool{New: func() any { return new(numbering.Keys) }}
@@ -33,13 +29,13 @@ func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field, ti
 	m.Cardinality, m.leastCardinality, m.fitted = map[string]float64{}, map[string]float64{}, map[string]bool{}
 	fields = slices.DeleteFunc(slices.Clone(fields), job.Field.Crossed) // their members are checked
 	missing := missingKeys(fields)
-	all, _ := parallel.Map(len(fields), parallel.Cores(fieldsAtOnce), func(f int) (valuePairs, error) { // it cannot fail
+	all, _ := mapFields(raw, len(fields), func(f int, records []*dataset.Batch, place int) (valuePairs, error) { // it cannot fail
 		// The values of a time, or of a partition such as hour=7, tell only how long the period is.
 		column := cmp.Or(fields[f].Column, fields[f].Name)
 		if fields[f].ExpectsNewValues() || column == timeColumn || strings.Contains("/"+m.files[0], "/"+column+"=") {
 			return valuePairs{}, nil
 		}
-		return pairsOf(raw, f, fields[f].Type == "numeric", missing[f]), nil
+		return pairsOf(records, place, fields[f].Type == "numeric", missing[f]), nil
 	})
 	for f, p := range all {
 		field := &fields[f]
@@ -125,11 +121,11 @@ func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records
 		half = sample.N / 2
 	}
 	missing := missingKeys(fields)
-	all, err := parallel.Map(len(fields), parallel.Cores(fieldsAtOnce), func(f int) (fieldValues, error) {
+	all, err := mapFields(sample.Pieces, len(fields), func(f int, records []*dataset.Batch, place int) (fieldValues, error) {
 		if !by.Plan.Tells(by.Job.Spec.Embedding, f) || fields[f].ExpectsNewValues() {
 			return fieldValues{}, nil
 		}
-		return e.valuesOf(sample, f, missing[f], half)
+		return e.valuesOf(f, records, place, missing[f], half)
 	})
 	if err != nil {
 		return err
@@ -152,16 +148,16 @@ type fieldValues struct {
 	unknown, independent float64
 }
 
-// valuesOf measures a field of a sample. The values of its first records count as known.
-func (e *examination) valuesOf(sample *probe.Records, field int, missing shard.Key, first int64) (fieldValues, error) {
+// valuesOf measures a field, which is at a place of some records. The values of the first records count as known.
+func (e *examination) valuesOf(field int, records []*dataset.Batch, place int, missing shard.Key, first int64) (fieldValues, error) {
 	early, late := emptyNumbering(), emptyNumbering()
 	defer numberings.Put(early)
 	defer numberings.Put(late)
 	var times []float64 // of the late ones
 	var record int64
-	for _, b := range sample.Pieces {
+	for _, b := range records {
 		for r := range b.N {
-			for _, k := range b.Values(r, field) {
+			for _, k := range b.Values(r, place) {
 				if record < first {
 					early.Add(k)
 				} else if k != missing {
