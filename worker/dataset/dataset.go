@@ -93,7 +93,7 @@ type Set struct {
 	// decoders has an element for every unit that is being decoded for a lane.
 	decoders chan struct{}
 
-	// prefetching are the goroutines that read ahead; stop ends them.
+	// prefetching are the goroutines that read ahead or hand blocks over; stop ends them.
 	stop        context.CancelFunc
 	background  context.Context
 	prefetching sync.WaitGroup

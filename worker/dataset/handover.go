@@ -1,7 +1,6 @@
 package dataset
 
 import (
-	"context"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -50,10 +49,10 @@ type handedUnit struct {
 	Splits []uint8
 }
 
-// handOver writes those blocks of an opened set that are in memory and worth it.
-func (s *Set) handOver(ctx context.Context, name string) error {
+// handOver writes those blocks of an opened set that are in memory and worth it. The training need not wait for that.
+func (s *Set) handOver(name string) {
 	if s.settings.OfLog || s.settings.LabelDelay != nil { // the steps after training read other records of these
-		return nil
+		return
 	}
 	h := handOver{Data: encodeSettings(s.settings), By: s.schema.Identity.By, Units: map[unitPlace]*handedUnit{}}
 	var blocks []*block.Block
@@ -80,9 +79,14 @@ func (s *Set) handOver(ctx context.Context, name string) error {
 		}
 	}
 	if len(blocks) == 0 {
-		return nil
+		return
 	}
-	return s.files.HandOver(ctx, name, size, func(out io.Writer) error { return h.write(out, blocks, places) })
+	s.prefetching.Go(func() {
+		err := s.files.HandOver(s.background, name, size, func(out io.Writer) error { return h.write(out, blocks, places) })
+		if err != nil && s.background.Err() == nil {
+			s.log.Warn("the decoded records are not kept in the disk cache, so the publishing gate and the report decode them again", "error", err)
+		}
+	})
 }
 
 func (p *Split) worthHandingOver() bool {

@@ -82,6 +82,7 @@ func trainOnce(t *testing.T, d job.Data) (*Set, Inventory) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.Close() })
+	s.prefetching.Wait()
 	return s, FindInventory(t.Context(), d, t.Name())
 }
 

@@ -53,13 +53,11 @@ func (p *Pass) keepInventory(ctx context.Context, s *Set, files map[string]*inve
 			f.Census = c
 		}
 	}
-	err := s.files.Keep(ctx, inventoryNote+p.key, encodeGob(keptInventory{files, s.digest}))
-	if err == nil {
-		err = s.handOver(ctx, p.key+s.digest)
+	if err := s.files.Keep(ctx, inventoryNote+p.key, encodeGob(keptInventory{files, s.digest})); err != nil {
+		s.log.Warn("the counts of the first pass are not kept in the disk cache, so the publishing gate reads the files again", "error", err)
+		return
 	}
-	if err != nil {
-		s.log.Warn("the results of the first pass are not kept in the disk cache, so the publishing gate and the report read the files again", "error", err)
-	}
+	s.handOver(p.key + s.digest)
 }
 
 // OpenForTraining is Open for data that NewPass does not divide, and leaves their Inventory as a pass does.

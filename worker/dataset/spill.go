@@ -13,7 +13,6 @@ import (
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
-	"github.com/fathom-train/fathom/worker/internal/huge"
 )
 
 // spill keeps decoded blocks on disk that memory has no room for. Its files belong to one
@@ -44,7 +43,7 @@ type stretch struct {
 
 // read returns the bytes, aligned for all numbers.
 func (s stretch) read(file io.ReaderAt) ([]byte, error) {
-	words := huge.Make[uint64](int(s.Size+7) / 8)
+	words := make([]uint64, (s.Size+7)/8)
 	bytes := unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(words))), s.Size)
 	if _, err := file.ReadAt(bytes, s.At); err != nil {
 		return nil, err

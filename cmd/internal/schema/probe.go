@@ -80,7 +80,7 @@ func (p *probe) distance(a, b int) float64 {
 	if p.number {
 		return float64(off * off)
 	}
-	return indicator(off != 0)
+	return min(1, math.Abs(off))
 }
 
 // share returns the unexplained share for the summed distance of some pairs. The margin keeps small tables, where a good

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/shard"
-	"github.com/fathom-train/fathom/worker/internal/huge"
 )
 
 // Batch is a number of samples. Its slices are reused by the next read into
@@ -45,9 +44,9 @@ func Reset(b *Batch, n, fields int) {
 	b.Periods = b.Periods[:0]
 	b.Labels = slices.Grow(b.Labels[:0], n)
 	b.Samples, b.Groups, b.Targets, b.Dense = b.Samples[:0], b.Groups[:0], b.Targets[:0], b.Dense[:0]
-	b.Keys = huge.Room(b.Keys, n*fields)
-	b.Weights = huge.Room(b.Weights, n*fields)
-	b.Offsets = append(huge.Room(b.Offsets, n*fields+1), 0)
+	b.Keys = slices.Grow(b.Keys[:0], n*fields)
+	b.Weights = slices.Grow(b.Weights[:0], n*fields)
+	b.Offsets = append(slices.Grow(b.Offsets[:0], n*fields+1), 0)
 }
 
 // Lengthen gives an empty batch its N rows, with one value of weight 1 in every field.

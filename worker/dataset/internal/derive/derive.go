@@ -15,7 +15,6 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
-	"github.com/fathom-train/fathom/worker/internal/huge"
 )
 
 // Plan has the fields of a model, in their order. It is safe for concurrent use.
@@ -225,8 +224,8 @@ func FoldOf(period uint8) uint8 {
 // Write sets the keys, weights and offsets of one batch to those that Apply would give another, which stays as it is.
 func (p *Plan) Write(to, b *block.Batch) {
 	most := len(b.Keys) + b.N*p.added
-	keys, weights := huge.Room(to.Keys, most)[:most], huge.Room(to.Weights, most)[:most]
-	offsets := huge.Room(to.Offsets, b.N*len(p.Fields)+1)[:b.N*len(p.Fields)+1]
+	keys, weights := slices.Grow(to.Keys[:0], most)[:most], slices.Grow(to.Weights[:0], most)[:most]
+	offsets := slices.Grow(to.Offsets[:0], b.N*len(p.Fields)+1)[:b.N*len(p.Fields)+1]
 	offsets[0] = 0
 	n, rawKeys, rawWeights := 0, b.Keys, b.Weights[:len(b.Keys)]
 	var room [64][binRows]int32
