@@ -37,7 +37,7 @@ def popular(rng: Random, values: int, *shape: int) -> np.ndarray:
 
 
 def named(prefix: str, numbers: np.ndarray) -> np.ndarray:
-    return np.char.add(prefix, numbers.astype(str))
+    return np.asarray(np.char.add(prefix, numbers.astype(str)))
 
 
 def purchases(rng: Random, items: np.ndarray) -> Part:
