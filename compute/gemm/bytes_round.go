@@ -15,6 +15,8 @@ import (
 type Rounded struct {
 	// Rows has a line for each row, and Columns for each column.
 	Rows, Columns Bytes
+	// Outliers are the columns that count as 0 in Rows. The caller adds their terms in float32.
+	Outliers []int
 
 	inverses []float32 // of the scales of the rows, and then of the columns
 	masks    []uint32
@@ -26,13 +28,14 @@ type Role struct {
 	// rows and columns are the offsets of the bytes.
 	rows, columns int8
 	noise         *noiseTable
+	hasOutliers   bool
 }
 
 // The roles in a layer, whose products are inputs times weights, gradients times weights, and gradients times inputs.
 // Weights go to the nearest level: all samples share their error, so noise would not average out within a lane.
 var (
 	Weights   = Role{noise: new(noiseTable)}
-	Inputs    = Role{rows: byteMax, noise: &noise}
+	Inputs    = Role{rows: byteMax, noise: &noise, hasOutliers: true}
 	Gradients = Role{rows: byteMax, columns: byteMax, noise: &noise}
 )
 
@@ -43,6 +46,8 @@ const (
 	noiseLevels = 256
 	// noiseStep scatters the places at which the patches of consecutive rows begin to read the noise.
 	noiseStep = 0x9e3779b9
+	// outlierRatio is above how many times the mean magnitude a column is an outlier. So under a sixth of the columns can be.
+	outlierRatio = 6
 	// leastMagnitude keeps the product of two scales a normal number.
 	leastMagnitude = 0x1p-50
 )
@@ -86,12 +91,40 @@ func (r *Rounded) round(k byteKernel, x []float32, rows, cols int, role Role, se
 
 	k.measure(&body)
 	k.measure(&tail)
+	r.Outliers = r.Outliers[:0]
+	if role.hasOutliers {
+		r.setAsideOutliers(k, &body, &tail)
+	}
 	r.Rows.setScales(body.rowInverses)
 	r.Columns.setScales(body.columnInverses)
 	k.round(&body)
 	k.round(&tail)
 	if role.rows == 0 {
 		r.Rows.clearPadding()
+	}
+	for _, column := range r.Outliers {
+		r.Rows.clearTerm(column)
+	}
+}
+
+// setAsideOutliers finds the columns that would leave the others hardly any levels, and measures the rows again without them.
+// The length of a history, for example, is a hundred times as large as the embeddings beside it.
+func (r *Rounded) setAsideOutliers(k byteKernel, body, tail *rounding) {
+	magnitudes := r.Columns.scales[:r.Columns.lines]
+	bound := kernel.Sum(magnitudes) * (outlierRatio / float32(len(magnitudes)))
+	for column, most := range magnitudes {
+		if most > bound {
+			r.Outliers = append(r.Outliers, column)
+			r.masks[column] = 0
+		}
+	}
+	if len(r.Outliers) == 0 {
+		return
+	}
+	k.measure(body)
+	k.measure(tail)
+	for _, column := range r.Outliers {
+		r.masks[column] = math.MaxInt32
 	}
 }
 
@@ -130,8 +163,16 @@ func (b *Bytes) setScales(inverses []float32) {
 // clearPadding removes what the kernels have read of the next row. In A that may stay, because B has zeros there.
 func (b *Bytes) clearPadding() {
 	for term := b.terms; term < padded(b.terms); term++ {
-		for line := range b.lines {
-			b.data[b.at(line, term)] = 0
+		b.clearTerm(term)
+	}
+}
+
+// clearTerm makes a term 0 in all lines.
+func (b *Bytes) clearTerm(term int) {
+	for first := 0; first < b.lines; first += ByteStrip {
+		strip := b.data[b.at(first, term):]
+		for line := range ByteStrip {
+			strip[line*wordTerms] = b.offset
 		}
 	}
 }

@@ -75,6 +75,7 @@ func TestEveryByteKernelHasThePortableBits(t *testing.T) {
 			l := newByteLayer(shape[0], shape[1], shape[2])
 			clear(l.x[:l.in])
 			l.dy[0] = 1e-42
+			l.x[len(l.x)-1] = 1000 // an outlier
 			l.run(k, 1, 1)
 			got := l.run(k, 2, 1)
 			if k == portableBytes {

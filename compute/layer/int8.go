@@ -1,6 +1,8 @@
 package layer
 
 import (
+	"slices"
+
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
@@ -80,7 +82,11 @@ type byteLinear struct {
 	blocks   []byteBlock
 }
 
-type byteBlock struct{ x, dy gemm.Rounded }
+type byteBlock struct {
+	x, dy gemm.Rounded
+	// outlierX and outlierW have the columns x.Outliers of the inputs and of the weights.
+	outlierX, outlierW []float32
+}
 
 // Inputs and gradients have different noise.
 const (
@@ -126,25 +132,42 @@ func (b *byteLinear) threads() int { return gemm.ByteThreads(b.n * b.in * b.out)
 // bytePass has what the threads of one product need.
 type bytePass struct {
 	*byteLinear
-	result, operand, bias []float32
-	relu, goesOn          bool
+	result, operand, w, bias []float32
+	relu, goesOn             bool
 }
 
 // blockThreads is how many threads share one block, if there are fewer blocks than threads.
 func (b *byteLinear) blockThreads() int { return max(1, b.threads()/b.blockCount()) }
 
-func (b *byteLinear) forward(y, x, bias []float32, relu bool) {
-	parallel.Divide(b.threads(), b.blockCount(), bytePass{byteLinear: b, result: y, operand: x, bias: bias, relu: relu}, bytePass.forwardBlocks)
+func (b *byteLinear) forward(y, x, w, bias []float32, relu bool) {
+	parallel.Divide(b.threads(), b.blockCount(), bytePass{byteLinear: b, result: y, operand: x, w: w, bias: bias, relu: relu}, bytePass.forwardBlocks)
 }
 
 func (p bytePass) forwardBlocks(from, to int) {
 	for i := from; i < to; i++ {
 		lo, hi := p.samplesOf(i)
-		x := &p.blocks[i].x
-		x.Round(p.operand[lo*p.in:], hi-lo, p.in, gemm.Inputs, p.seed(inputNoise, p.first+lo))
-		product := gemm.ByteProduct{A: &x.Rows, B: &p.weights.Rows, C: p.result[lo*p.out : hi*p.out], Add: p.bias, ReLU: p.relu}
+		block, x, y := &p.blocks[i], p.operand[lo*p.in:hi*p.in], p.result[lo*p.out:hi*p.out]
+		block.x.Round(x, hi-lo, p.in, gemm.Inputs, p.seed(inputNoise, p.first+lo))
+		product := gemm.ByteProduct{A: &block.x.Rows, B: &p.weights.Rows, C: y, Add: p.bias, ReLU: p.relu}
+		if k := len(block.x.Outliers); k > 0 {
+			block.outlierX = pickColumns(block.outlierX, x, p.in, block.x.Outliers)
+			block.outlierW = pickColumns(block.outlierW, p.w, p.in, block.x.Outliers)
+			gemm.GemmWith(false, true, hi-lo, p.out, k, block.outlierX, k, block.outlierW, k, y, p.out, gemm.Epilogue{Bias: p.bias})
+			product.Add = y
+		}
 		product.Rows(0, hi-lo, p.blockThreads())
 	}
+}
+
+// pickColumns returns the listed columns of a matrix of the given width, in the memory of dst.
+func pickColumns(dst, matrix []float32, width int, columns []int) []float32 {
+	dst = dst[:0]
+	for row := range slices.Chunk(matrix, width) {
+		for _, column := range columns {
+			dst = append(dst, row[column])
+		}
+	}
+	return dst
 }
 
 // inputGrad rounds dy, and overwrites dx unless that is nil.

@@ -51,7 +51,7 @@ func (l *Linear) forward(y, x, w, b []float32, n int, relu bool) {
 	}
 	if bytes := l.inBytes(); bytes != nil {
 		bytes.begin(w, n, l.goesOn, l.deferred)
-		bytes.forward(y, x, b, relu)
+		bytes.forward(y, x, w, b, relu)
 		return
 	}
 	e := gemm.Epilogue{Bias: b, ReLU: relu}

@@ -91,10 +91,10 @@ func TestAbsurdValueIsNamedWithFieldFileAndLine(t *testing.T) {
 // There is a single step, so both formats meet the value with the same model.
 func TestInt8ReportsAnAbsurdValueAsFloat32Does(t *testing.T) {
 	folder := regexp.MustCompile(`\S*train\.csv`)
-	for _, value := range []string{"1e30", "3e38"} {
-		for _, norm := range []string{"false", "true"} {
+	for _, value := range []string{"1e37", "3e38"} {
+		for _, model := range []string{"deepfm", "dnn", "dnn, batch_norm: true"} {
 			message := func(compute string) string {
-				err := extreme(t, "{name: deepfm, embedding_dim: 8, hidden: [16, 16], batch_norm: "+norm+"}", value,
+				err := extreme(t, "{embedding_dim: 8, hidden: [16, 16], name: "+model+"}", value,
 					"spec.train.compute="+compute, "spec.train.batch_size=64")
 				if _, ok := errors.AsType[*network.NumericalError](err); !ok {
 					t.Fatalf("%s in %s: training ended with %v", value, compute, err)
