@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+
+	"github.com/fathom-train/fathom/compute/model"
 )
 
 // textBytesMax bounds the text of a job, YAML or JSON.
@@ -54,7 +56,10 @@ func (j *Job) Digest() string {
 			spec.Data.Fields[i].Vectors = &Vectors{Frozen: f.Vectors.Frozen, Width: f.Vectors.Width, Digest: f.Vectors.Digest}
 		}
 	}
-	spec.Auto = j.without(autoShards).without(autoSample).Spec.Auto // a sample counts once it has a size
+	spec.Auto = j.without(autoShards).without(autoSample).without(autoCompute).Spec.Auto // a sample counts once it has a size
+	if j.LeavesOpen(autoCompute) {                                                       // it counts once it is decided, so that followers keep the identity that earlier releases gave them
+		spec.Train.Compute = model.F32
+	}
 	if spec.From == nil || spec.Updates.ExpireSeconds() == 0 {
 		spec.Updates = nil
 	}

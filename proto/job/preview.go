@@ -8,6 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
 
@@ -57,7 +58,8 @@ type Reason struct {
 func (p *Preview) Reasons() (all []Reason) {
 	for _, rule := range recipe {
 		v := valueAt(reflect.ValueOf(&p.Job.Spec), rule.path)
-		if slices.Contains(p.ruled, rule.path) && !isZero(v) {
+		plain := rule.path == autoCompute && v.String() == model.F32
+		if slices.Contains(p.ruled, rule.path) && !isZero(v) && !plain {
 			all = append(all, Reason{rule.path, clip(string(encode(v.Interface()))), rule.why, slices.Contains(p.pending, rule.path)})
 		}
 	}

@@ -293,6 +293,7 @@ var lastRules = []defaultRule{
 		}
 		return logOf(r.job.odds(r.Records, r.Positives))
 	}},
+	computeRule,
 }
 
 var finalRecipe = []defaultRule{

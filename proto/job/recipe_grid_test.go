@@ -86,7 +86,7 @@ func isRuled(path string) bool {
 // shownValue returns the JSON of a setting as a reader should see it.
 func shownValue(path, value string) string {
 	value = strings.ReplaceAll(value, `"`, "")
-	if value == "" || value == "false" || value == "0" && path != autoDepth {
+	if value == "" || value == "false" || value == "0" && path != autoDepth || value == "f32" && path == autoCompute {
 		return "off"
 	}
 	return value

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/fathom-train/fathom/compute/model"
 )
 
 // This file has all that concerns the jobs which earlier releases have stored in artifacts, checkpoints, etcd and working
@@ -58,6 +60,9 @@ func (j *Job) likeEarlierRelease(stored *Job, open []string) {
 // predates reports whether the job was read by a release that did not have the rule for a setting yet. It keeps what that
 // release did, and its file is the same job as before.
 func (j *Job) predates(path string) bool {
+	if path == autoCompute {
+		return !j.LeavesOpen(path) && j.Spec.Train.Compute == model.F32
+	}
 	value := valueAt(reflect.ValueOf(&j.Spec), path)
 	added := strings.HasSuffix(path, autoVersion) || path == autoLinearRate || path == autoState || path == autoSettled || path == autoSample
 	return added && !slices.Contains(j.Spec.Auto, path) && value.IsValid() && value.IsZero()

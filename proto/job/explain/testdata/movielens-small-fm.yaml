@@ -36,7 +36,6 @@ spec:
     monitor:
       min_epochs: 0 # default
     mode: sync # default
-    compute: f32 # default
     positive_weight: 1 # default
     optimizer:
       name: lamb # default

@@ -84,7 +84,7 @@ spec:
     restore_best: false
     mode: sync # default
     pipeline_depth: 1 # default for 1,500,000 records
-    compute: f32 # default
+    compute: int8 # default for 1,500,000 records
     positive_weight: 1 # default
     optimizer:
       name: lamb # default
@@ -217,6 +217,8 @@ spec:
 #       With less momentum, a row responds sooner. In a warm start, its momentum moves only when its value occurs, which may be days later.
 #   train.frequent_share: 0.1
 #       The rows that most records read would all correct the same error, and overshoot together.
+#   train.compute: "int8"
+#       Products of bytes take half the time, and the quality suite shows no loss for such jobs.
 # steps: 733 per epoch, 733 in all; 1,500,000 records in batches of 2,048, each in 4 lanes
 # parameters: 48,385 of the network, and 9 per row of the 39 tables
 # memory of one server, predicted: 68 MiB for at most 526,682 rows of 136 bytes, 1 MiB for the network, 160 MiB for the process; give it 230 MiB
@@ -232,4 +234,4 @@ spec:
 # time of all steps with so many, estimated: 12s
 # time of the job on its own cluster, estimated: 12s (first pass 2s, steps 11s, validations and tests 1s, checkpoints 1s)
 # disk, predicted: 2,907 MiB on each server, less than 1 MiB of temporary space for the coordinator, 44 MiB for an export
-# digest: fcfad87fb278271c192e8b3891defd9a5e61b4a1968c944c57db39ae602a336b until the records are counted, then that of the job with all values
+# digest: a1809ff17dc83db48c7a0bdb8c0cc117a66adaad4bcbb18b3626fc49296286f6 until the records are counted, then that of the job with all values
