@@ -32,9 +32,10 @@ var unconfined = map[string]string{
 	"worker/dataset/internal/storage/notes.go":  "the same",
 	"worker/dataset/internal/storage/pieces.go": "the same",
 
-	"worker/dataset/internal/storage/scratch.go": "the same",
-	"worker/scoring/engine":                      "the inference server, which runs no job",
-	"worker/scoring/internal/mapped":             "the same",
+	"worker/dataset/internal/storage/scratch.go":  "the same",
+	"worker/dataset/internal/storage/handover.go": "the same",
+	"worker/scoring/engine":                       "the inference server, which runs no job",
+	"worker/scoring/internal/mapped":              "the same",
 }
 
 // TestJobsOpenFilesThroughTheirAllowlist fails when the processes of a cluster get a new way to open a file that a submitter's allowlist does
