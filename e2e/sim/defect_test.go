@@ -62,11 +62,11 @@ var defects = append([]defect{
 		}
 `},
 	{"a pull is answered from the newest state", "ps/fsm/lookup.go",
-		"\tm.lookup(version, m.images[len(m.images)-int(behind):], req, dst)\n",
+		"\tm.lookup(version, m.images[len(m.images)-int(behind):], req, to)\n",
 		`	if defect("a pull is answered from the newest state") {
 		behind = 0
 	}
-	m.lookup(version, m.images[len(m.images)-int(behind):], req, dst)
+	m.lookup(version, m.images[len(m.images)-int(behind):], req, to)
 `},
 	{"a row that leaves is gone from the versions before, too", "ps/fsm/expire.go",
 		"\tif len(rows) > 0 {\n",
