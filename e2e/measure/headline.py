@@ -114,7 +114,7 @@ def tail(sh: Shell) -> Iterator[Result]:
     sh(f"{MILLION} --long-tail")
     entries = [
         fathom(sh, "unedited", UNEDITED, ROUNDS),
-        peer("PyTorch", "4 epochs", ROUNDS, **FOUR_EPOCHS),
+        peer("PyTorch", "2 epochs", ROUNDS, bins=BINS, epochs=2, batch_size=2048, learning_rate=0.005, weight_decay=5e-5),
         peer("Vowpal Wabbit", "one pass", bins=BINS, flags="-l 0.15"),
     ]
     return compare(sh, entries)
@@ -122,10 +122,9 @@ def tail(sh: Shell) -> Iterator[Result]:
 
 def five_million(sh: Shell) -> Iterator[Result]:
     sh(f"{MILLION} --long-tail".replace("--train-rows 1000000", "--train-rows 5000000"))
-    # PyTorch's settings are scaled from those for a million records, so that its table and its penalty stay as large.
     entries = [
         fathom(sh, "unedited", UNEDITED, ROUNDS),
-        peer("PyTorch", "3 epochs", ROUNDS, bins=BINS, min_count=50, epochs=3, batch_size=4096, weight_decay=1e-5),
+        peer("PyTorch", "2 epochs", ROUNDS, bins=BINS, min_count=15, epochs=2, batch_size=4096, learning_rate=0.005, weight_decay=1e-5),
     ]
     return compare(sh, entries)
 
