@@ -49,11 +49,24 @@ func TestOneClusterMixesArchitectures(t *testing.T) {
 		"--set", "spec.model.hidden=[160, 90]", "--set", "spec.train.transfer=bf16-rows")
 }
 
+// Each instruction set trains in one process, and on three replicas whose processes are killed.
 func TestBytesGiveTheSameModel(t *testing.T) {
 	needBinary(t)
 	t.Parallel()
-	same(t, cluster, process.WriteFile(t, "job.yaml", process.SmallJob), "--set", "spec.data.synthetic.train_rows=4096", "--set", "spec.train.epochs=1",
-		"--set", "spec.train.batch_size=1024", "--set", "spec.model.hidden=[160, 90]", "--set", "spec.train.compute=int8")
+	args := []string{process.WriteFile(t, "job.yaml", process.SmallJob), "--set", "spec.data.synthetic.train_rows=8192",
+		"--set", "spec.train.batch_size=256", "--set", "spec.model.hidden=[160, 90]", "--set", "spec.train.compute=int8"}
+	amd, _ := same(t, cluster, args...)
+	hash := amd.Result(process.Limit).ModelHash
+	portable := []string{"FATHOM_CPU=portable"}
+	if got := process.StartRun(t, portable, append([]string{"run"}, args...)...).Result(process.Limit).ModelHash; got != hash {
+		t.Errorf("the portable kernels give the model %s, want %s", got, hash)
+	}
+	for _, env := range [][]string{nil, portable, emulated("ps |worker ")} {
+		r := process.StartRun(t, env, append([]string{"chaos", "--hash", hash, "--faults", "3", "--ps", "3", "--replicas", "3", "--workers", "2"}, args...)...)
+		if code := r.Wait(process.Limit); code != 0 {
+			t.Errorf("%v: chaos exits with %d\n%s%s", env, code, &r.Stdout, &r.Stderr)
+		}
+	}
 }
 
 // An emulated search takes minutes if it shares the processors, so this test runs alone.
