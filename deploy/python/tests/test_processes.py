@@ -40,7 +40,7 @@ def test_a_stopped_kernel_leaves_no_process_and_can_be_resumed(clicks, tmp_path,
         until(lambda: "</progress> epoch" in str(kernel.get_iopub_msg(timeout=120)["content"].get("data")))
         python = psutil.Process(manager.provisioner.pid)
         children = python.children(recursive=True)
-        assert len(children) >= 5
+        assert len(children) >= 3  # the command, the coordinator with etcd, and the worker with the server
         if how == "interrupt":
             manager.interrupt_kernel()
             error = until(lambda: kernel.get_iopub_msg(timeout=120)["content"].get("traceback"))
