@@ -4,7 +4,7 @@ package kernel
 //
 //	Weight . y,  with y = s * (Alpha + Rest*open) and open = sigmoid((s - Mean)*Inverse)
 //
-// Every member has one value for each column. The gradient takes two passes over the rows, because the statistics are those of all
+// Every member has one value for each column. The gradient takes two passes over the rows, because the statistics cover all
 // rows. Both passes work out what they need from s and open, which is cheaper than storing it.
 type Dice struct {
 	Mean, Inverse, Alpha, Rest, Weight []float32

@@ -85,7 +85,7 @@ func (d *Dice) beginSums(weight, dWeight, dAlpha []float32) kernel.Dice {
 	}
 }
 
-// closeSums also overwrites what the running mean and variance follow. share is that of MLP.
+// closeSums also overwrites what the running mean and variance follow. share is as in the type MLP.
 func (d *Dice) closeSums(mean, variance []float32, share float32) {
 	d.norm.closeSums(d.sums[:d.Width], d.sums[d.Width:], d.rest) // the factor 1 - alpha acts as a gamma would
 	d.norm.n = max(d.norm.n, 1)                                  // a lane without events reports the running statistics too

@@ -50,7 +50,7 @@ func (h *Headed) Graph(g *onnx.Graph, p []onnx.Value, x onnx.Value) onnx.Value {
 }
 
 // Backward overwrites dp and, unless dx is nil, dx [n, in], given dy [n] of the
-// last Forward; share is that of MLP.
+// last Forward; share is as in the type MLP.
 func (h *Headed) Backward(p, dp [][]float32, dx, dy []float32, share float32) {
 	h.dy = Grow(h.dy, len(dy)*h.head.In)
 	h.head.Backward(h.dy, dp[h.at], dp[h.at+1], dy, p[h.at])

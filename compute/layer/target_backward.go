@@ -20,7 +20,7 @@ type targetScratch struct {
 	counting          []int32
 }
 
-// Backward overwrites dp, dk and dq, given du. share is that of MLP.
+// Backward overwrites dp, dk and dq, given du. share is as in the type MLP.
 func (t *TargetAttention) Backward(p, dp [][]float32, dk, dq, du []float32, share float32) {
 	d, h, s := t.Width, t.Dice.Width, &t.back
 	t.da = Grow(t.da, len(t.a))
@@ -61,7 +61,7 @@ func (t *TargetAttention) scoreGrad(c pairPiece, du []float32) {
 	}
 }
 
-// tensorGrads adds a piece to the gradients of Wk and Wp, and computes those of its samples' rows in ofQuery.
+// tensorGrads adds a piece to the gradients of Wk and Wp, and computes the gradients of its samples' rows in ofQuery.
 func (t *TargetAttention) tensorGrads(c pairPiece) {
 	d, h, s := t.Width, t.Dice.Width, &t.back
 	gemm.Gemm(true, false, d, h, len(c.sample), t.events(c), d, s.dHidden, h, s.dKey, h, true)

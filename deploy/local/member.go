@@ -45,7 +45,7 @@ type member struct {
 	starts int
 }
 
-// openLogs opens the log of the process and that of its guest.
+// openLogs opens the logs of the process and of its guest.
 func (m *member) openLogs() (err error) {
 	o := m.cluster.options
 	m.log, err = openLog(LogFile(o.WorkDir, m.process.Name), o.LogBytesMax)

@@ -36,7 +36,7 @@ func (r resolver) suitsBytes() bool {
 	return plain && !slices.ContainsFunc(r.Data.Tasks, otherTask) && !r.is(kindWarm|kindSearch)
 }
 
-// multiplications estimates those of the hidden layers in all forward passes.
+// multiplications estimates the multiplications of the hidden layers in all forward passes.
 func (r resolver) multiplications() float64 {
 	inputs, weights := len(r.Data.ResolvedFields())*r.Model.EmbeddingDim, 0
 	for _, outputs := range r.Model.Hidden {

@@ -69,7 +69,7 @@ func readsAlike(own, theirs job.Field) bool {
 	return bytes.Equal(text(own), text(theirs))
 }
 
-// sources returns the worker's unit, and those of its splits that have the rows of the set's. ok is false if they are not all there,
+// sources returns the worker's unit, and its splits that have the rows of the set's unit. ok is false if they are not all there,
 // or if the set would find other rows. t may be nil.
 func (t *taker) sources(u *unit) (of *handedUnit, splits []int, ok bool) {
 	if t == nil || t.Units[u.place()] == nil {
@@ -107,7 +107,7 @@ func (t *taker) has(u *unit) bool {
 	return ok
 }
 
-// block returns that of a unit, or nil if it has to be decoded.
+// block returns the block of a unit, or nil if it has to be decoded.
 func (t *taker) block(u *unit) *block.Block {
 	of, splits, ok := t.sources(u)
 	if !ok {

@@ -19,7 +19,7 @@ type Inventory struct {
 	name   string
 }
 
-// keptInventory is the note in the disk cache. Digest is that of the set, so that no blocks of other records are taken for its own.
+// keptInventory is the note in the disk cache. Digest is the set's digest, so that no blocks of other records are taken for its own.
 type keptInventory struct {
 	Files  map[string]*inventoried
 	Digest string
@@ -39,7 +39,7 @@ const countedCacheBytes = 256 << 20
 
 const inventoryNote = "inventory 3 "
 
-// keepInventory stores that of an opened set. files and counted are by the names of the files.
+// keepInventory stores the inventory of an opened set. files and counted are by the names of the files.
 func (p *Pass) keepInventory(ctx context.Context, s *Set, files map[string]*inventoried, counted map[string]*fileCensus) {
 	listed := map[string]bool{}
 	for _, f := range p.files {

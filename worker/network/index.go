@@ -11,7 +11,7 @@ import (
 // Most occurrences in a step repeat a few values. If the model reads whole rows as they are, the different values of a group of
 // lanes are numbered once (indexer.go, recall.go), and everything but the gather and the scatter (lines.go) then works on these.
 
-// index has the samples of a slot as numbers of values. Their weights are those of the slot's data.
+// index has the samples of a slot as numbers of values. The slot's data have their weights.
 type index struct {
 	// words has for each occurrence twice the number of its value, plus 1 if it is the first of its field in the sample.
 	// The events of histories follow the samples (events.go).

@@ -46,8 +46,8 @@ type Slot struct {
 	index   index
 	shared  int    // the first fields that all samples have in common, if a Scorer knows
 	context []bool // see model.Input
-	// rows has the rows of all tables by id that the slot pulls and pushes. The embedding tables come first. tables has those of
-	// the group's first slot, which all its slots read.
+	// rows has the rows of all tables by id that the slot pulls and pushes. The embedding tables come first. tables has the embedding
+	// tables of the group's first slot, which all its slots read.
 	rows, tables []tableRows
 	statistics   statistics
 	// keys has the keys of the rows by table, in order of occurrence.

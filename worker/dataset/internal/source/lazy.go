@@ -29,7 +29,7 @@ type Habits struct {
 	Quotes bool
 }
 
-// HabitsOf returns those of a source that has been scanned.
+// HabitsOf returns the habits of a source that has been scanned.
 func HabitsOf(src Source) Habits {
 	t, text := stored(src).(*textFile)
 	return Habits{Quotes: text && t.dialect.syntax().quotes}

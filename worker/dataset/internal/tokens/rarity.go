@@ -42,7 +42,7 @@ type Terms struct {
 	Texts   []string
 	Weights []float64
 
-	// words are all those of the text, and order has the place of each. common marks the common ones among Texts.
+	// words has all words of the text, and order has the place of each. common marks the common ones among Texts.
 	words  []string
 	order  []int32
 	common []bool
