@@ -3,16 +3,20 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // newestHash is the hash of the newest model at a place, or of the artifact there.
@@ -104,4 +108,79 @@ func TestEveryFormOfExportWritesToABucket(t *testing.T) {
 		}
 		cli(t, 64, append(export, "--out", s.location("models/"+name))...) // it is taken
 	}
+}
+
+func TestRunsArePublishedPromotedAndRolledBack(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	job := writeFile(t, "clicks.yaml", gatedJob)
+	models := newStore(t, "models").location("models/clicks")
+	dir := t.TempDir()
+	run := func(code int, workdir string, args ...string) (said string) {
+		t.Helper()
+		_, said = cli(t, code, append([]string{"run", "--page", "off", "--workdir", filepath.Join(dir, workdir)}, args...)...)
+		return said
+	}
+	day := func(n int, spoil func(*click, *rand.Rand)) string {
+		return filepath.Join(dir, deliver(t, dir, n, impressions(n, 3000, spoil)))
+	}
+	// want runs a command of fathom store, and compares the versions: * is current, ? staged and ! withdrawn.
+	want := func(versions, command string, args ...string) {
+		t.Helper()
+		out, _ := cli(t, 0, append([]string{"store", command, models, "-o", "json"}, args...)...)
+		var listed struct{ Versions []trained.Version }
+		if err := json.Unmarshal([]byte(out), &listed); err != nil {
+			t.Fatal(out, err)
+		}
+		var got []string
+		for _, v := range listed.Versions {
+			state := ""
+			switch {
+			case v.Current:
+				state = "*"
+			case v.ReplacedBy != "":
+				state = "!"
+			case v.Staged:
+				state = "?"
+			}
+			got = append(got, trained.VersionOf(v.Name)+state+strings.Join(v.Labels, ","))
+		}
+		if strings.Join(got, " ") != versions {
+			t.Fatalf("store %s %v: %v, want %s", command, args, got, versions)
+		}
+	}
+	first := []string{job, "--set", "data.train=[" + day(1, nil) + "]", "--publish", models}
+	run(0, "first", first...)
+	want("1*", "publish", filepath.Join(dir, "first"))
+
+	if said := run(65, "inverted", job, "--set", "data.train=["+day(2, inverted)+"]", "--publish", models); !strings.Contains(said, "--force-publish") {
+		t.Errorf("it says: %s", said)
+	}
+	if said := run(0, "canary", day(3, nil), "--from", models, "--publish", models, "--publish-label", "canary"); strings.Contains(said, "afresh") {
+		t.Errorf("the store lacks the checkpoint: %s", said)
+	}
+	want("1* 2?canary", "publish", filepath.Join(dir, "canary"), "--label", "canary")
+
+	// As after a kill between the result and the publication, in a directory that has moved since.
+	run(0, "later", day(4, nil), "--from", models)
+	if err := os.Rename(filepath.Join(dir, "later"), filepath.Join(dir, "moved")); err != nil {
+		t.Fatal(err)
+	}
+	pending := fmt.Sprintf(`{"store": %q, "began": %q}`, models, time.Now().Format(time.RFC3339Nano))
+	if err := os.WriteFile(filepath.Join(dir, "moved", "publish.json"), []byte(pending), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	run(0, "moved", "--resume")
+	run(64, "moved", "--resume")
+	want("1 2?canary 3*", "list")
+	cli(t, 64, "store", "promote", models, "canary")
+	want("1* 2?canary 3!", "back")
+	want("1*canary 2! 3!", "back", "canary")
+	want("1* 2?canary 3!", "restore", "2")
+	want("1 2*canary 3!", "promote", "canary")
+
+	// An update passes against its own parent, which is not the store's model.
+	run(0, "stranger", day(5, inverted), "--from", filepath.Join(dir, "inverted"))
+	cli(t, 65, "store", "publish", models, filepath.Join(dir, "stranger"))
+	want("2canary 4*", "publish", filepath.Join(dir, "stranger"), "--force-publish", "--keep-models", "1")
 }

@@ -15,7 +15,7 @@ const ungroupedFlagsMax = 24
 var flagGroups = []struct{ title, names string }{
 	{"Common", "budget workdir label set image namespace publish model listen grpc wait verbose output"},
 	{"Data", "positive-label type clock label-delay group weight valid test column format delimiter no-header quotes encoding decimal"},
-	{"Update", "from follow once new-only keep-shape keep-models fail-on-gate force-publish serve"},
+	{"Update", "from follow once new-only keep-shape keep-models fail-on-gate publish-label force-publish serve"},
 	{"Recommender", "catalog events events-flush events-max events-rate events-redis"},
 	{"Cluster", "workers ps replicas shards training-budget layout coordinators etcd pool standing on queue scheduler"},
 	{"Resource", `rows waiting train-rows worker-cpu worker-memory worker-scratch server-cpu server-memory server-scratch server-storage

@@ -78,7 +78,7 @@ func TestCorrectionsNeedNoCluster(t *testing.T) {
 }
 
 func TestFlagsThatMeanNothingWithoutFollow(t *testing.T) {
-	for _, args := range []string{"run job.yaml --publish models", "run --resume --workdir run --new-only", "submit job.yaml --keep-models 3"} {
+	for _, args := range []string{"run --resume --workdir run --new-only", "submit job.yaml --keep-models 3"} {
 		if code, _, errs := command(t, nil, strings.Fields(args)...); code != 64 || !strings.Contains(errs, "is for --follow") {
 			t.Errorf("%s: code %d, %s", args, code, errs)
 		}
@@ -112,6 +112,19 @@ spec: {model: {name: lr}, data: {format: csv, train: [day.csv], fields: [{name: 
 		}
 		if j.Spec.Cluster.PS != want || again.Spec.Cluster != j.Spec.Cluster {
 			t.Errorf("here %t: the cluster is %+v, the jobs say %+v, want %d servers", here, j.Spec.Cluster, again.Spec.Cluster, want)
+		}
+	}
+}
+
+func TestFlagsThatMeanNothingWithoutAStore(t *testing.T) {
+	for args, says := range map[string]string{
+		"run job.yaml --publish-label canary":          "is for --publish",
+		"run job.yaml --publish m --publish-label=":    "is empty",
+		"run job.yaml --follow --publish-label canary": "for a run that ends",
+		"run --resume --workdir run --publish m":       "fathom store publish",
+	} {
+		if code, _, errs := command(t, nil, strings.Fields(args)...); code != 64 || !strings.Contains(errs, says) {
+			t.Errorf("%s: code %d, %s", args, code, errs)
 		}
 	}
 }

@@ -50,6 +50,9 @@ type runFlags struct {
 	dataRoot string
 	// failOnGate is false if the model is to be delivered whatever the publishing gate finds.
 	failOnGate bool
+	// publishLabel is put on the published model. publication is nil unless a run that ends is to be published.
+	publishLabel string
+	publication  *train.Publication
 	// once ends a follower when it has caught up.
 	once bool
 	// compare trains what a small model is compared with.
@@ -90,6 +93,9 @@ stops the cluster cleanly, and a second one kills it.
 With --budget auto, the exported model is the smallest that is as good as the full one.
 With --budget 5% or --budget 200MB, it is fitted into that size (docs/budgets.md).
 
+With --publish, the model also goes into a model store, if it passes the publishing gate.
+fathom store publish does the same for a run that has finished.
+
 With --follow, it trains on every new file and publishes a model after each. With --once
 as well, it exits when it has caught up, so that cron can repeat the same command.
 
@@ -100,11 +106,16 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 		Example: `  fathom run clicks.csv --workdir run
   fathom run job.yaml --set train.epochs=2 --budget auto
   fathom run today.csv --from run --workdir next
+  fathom run job.yaml --publish models --publish-label canary
   fathom run clicks/ --follow
   fathom run clicks/ --follow --once`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.job.Check(cmd, "publish", "keep-models", "new-only"); err != nil {
+			if err := f.job.Check(cmd, "new-only"); err != nil {
+				return err
+			}
+			f.job.Follow = f.job.Follow || f.serve != ""
+			if err := f.checkPublishing(cmd); err != nil {
 				return err
 			}
 			f.resume = f.resume || f.fromCheckpoint
@@ -116,7 +127,6 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if err := process.CheckOpenFiles(); err != nil {
 				return err
 			}
-			f.job.Follow = f.job.Follow || f.serve != ""
 			if f.once && !f.job.Follow && !f.resume {
 				return errOnce
 			}
@@ -177,6 +187,11 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if err != nil {
 				return err
 			}
+			if cmd.Flags().Changed("publish") {
+				if err := planPublication(cmd.Context(), j, dir, &f); err != nil {
+					return err
+				}
+			}
 			if err := train.Prepare(j, dir); err != nil {
 				return err
 			}
@@ -195,7 +210,9 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	f.job.Guess.AddLabel(cmd)
 	cmd.Flags().BoolVarP(&f.verbose, "verbose", "v", false, "also print the calibration, the tables, the frontier of a budget and the CPU times")
 	f.output.Add(cmd)
-	f.job.Add(cmd, app.FromAnywhere, app.PublishesFollowed+" (default models in the working directory)")
+	f.job.Add(cmd, app.FromAnywhere, "directory or URL of the model store to publish to (default with --follow: models in the working directory)")
+	cmd.Flags().StringVar(&f.publishLabel, "publish-label", "", app.LabelsModel)
+	f.job.AddForce(cmd)
 	app.AddSizes(cmd)
 	cmd.Flags().BoolVar(&f.keep, "keep", false, "keep the parameter servers' data directories when the job is done")
 	cmd.Flags().BoolVar(&f.noExport, "no-export", false, "do not write the trained model to artifact/ in the working directory")
@@ -209,6 +226,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	cmd.Flags().BoolVar(&f.once, "once", false, "with --follow: exit when the newest model has all files, with status 65 if some wait for a person")
 	cmd.MarkFlagsMutuallyExclusive("follow", "fail-on-gate")
 	cmd.MarkFlagsMutuallyExclusive("follow", "no-export")
+	cmd.MarkFlagsMutuallyExclusive("publish", "no-export")
 	cmd.MarkFlagsMutuallyExclusive("follow", "compare")
 	cmd.MarkFlagsMutuallyExclusive("follow", "profile")
 	cmd.Flags().Var(&f.page, "page", "address of the training page, or off (default a free port on 127.0.0.1; off with -o json or --once)")
@@ -269,7 +287,7 @@ func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f 
 	training := train.Session{Begin: train.Beginning{Resume: f.resume, Restore: restore, Tell: tell}, Progress: p, ProfileDir: f.profile, Verbose: f.verbose}
 	training.Export, training.DataRoot = a.ExportServers, f.dataRoot
 	training.Explains = !f.noExport
-	training.Force = !f.failOnGate
+	training.Force = !f.failOnGate || f.publication != nil && f.publication.Force
 	defer training.Close()
 	if !f.noExport {
 		training.ExportDir = filepath.Join(dir, trained.ModelDir)
@@ -320,6 +338,11 @@ func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f 
 		}
 		results = append(results, m.Result)
 	}
+	if len(j.Spec.Train.Seeds) == 0 {
+		if err := models[0].Save(ctx, dir); err != nil {
+			return err
+		}
+	}
 	told := train.Outcome(j, results, train.WithCommand(cpu), training.Cluster.Restarts(), times)
 	if err := report.WriteFile(filepath.Join(dir, report.ResultFile), told); err != nil {
 		return err
@@ -340,8 +363,13 @@ func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f 
 	if f.output == app.OutputText && !f.verbose {
 		told = report.Brief(told, j, shownPath(dir))
 	}
-	if err := cluster.PrintFollowed(a, f.output, told); err != nil {
-		return err
+	if f.publication == nil || f.output == app.OutputText {
+		if err := cluster.PrintFollowed(a, f.output, told); err != nil {
+			return err
+		}
+	}
+	if f.publication != nil {
+		return publishRun(ctx, a, dir, f)
 	}
 	return errors.Join(heldBack...)
 }

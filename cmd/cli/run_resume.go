@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 // resumeOrFollow goes on with the run in the working directory, which may be one that follows files.
@@ -37,6 +38,12 @@ func resumeOrFollow(ctx context.Context, a *app.App, args, sets []string, f *run
 	dir, err := filepath.Abs(f.workdir)
 	if err != nil {
 		return fmt.Errorf("working directory: %w", err)
+	}
+	if f.publication, err = train.PendingPublication(ctx, dir); err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(dir, report.ResultFile)); err == nil && f.publication != nil && !f.fromCheckpoint {
+		return publishRun(ctx, a, dir, f)
 	}
 	r, err := train.Resume(ctx, dir, sets, f.fromCheckpoint)
 	if err != nil {

@@ -26,12 +26,14 @@ import (
 //
 //	models/withdrawn/000012     000011, the model to use instead
 //	models/labels.json          {"canary": "000013", "stable": "000011"}
+//	models/000013/staged        present while a model that was published under a label has not been promoted
 //
 // Each withdrawal is a file of its own, so that concurrent rollbacks cannot undo each other. Neither needs the right
 // to list, which inference servers often lack.
 const (
 	WithdrawnDir = "withdrawn"
 	LabelsName   = "labels.json"
+	stagedName   = "staged"
 )
 
 const (
@@ -90,7 +92,8 @@ func Withdraw(ctx context.Context, place, name, instead string) error {
 	return MoveNewest(ctx, place, func(current string) (string, error) { return current, nil })
 }
 
-// Restore undoes Withdraw, also for the ancestors of the model, whose data it has. The model becomes the newest unless a later one is.
+// Restore undoes Withdraw, also for the ancestors of the model, whose data it has. The model becomes the newest unless a later one is,
+// or it is staged.
 func Restore(ctx context.Context, place, name string) error {
 	if _, err := ModelAt(ctx, place, name); err != nil {
 		return err
@@ -109,11 +112,34 @@ func Restore(ctx context.Context, place, name string) error {
 		return err
 	}
 	return MoveNewest(ctx, place, func(current string) (string, error) {
-		if current != "" && CompareModels(place, name, current) <= 0 {
-			return current, nil
+		staged, err := Staged(ctx, place, name)
+		if err != nil || current != "" && (staged || CompareModels(place, name, current) <= 0) {
+			return current, err
 		}
 		return name, nil
 	})
+}
+
+// Stage marks a model as one that has never been current, so that no rollback leads to it.
+func Stage(ctx context.Context, place, name string) error {
+	return checkpoint.WriteFileAt(ctx, place, name+"/"+stagedName, nil)
+}
+
+// Staged reports whether a model has the mark of Stage.
+func Staged(ctx context.Context, place, name string) (bool, error) {
+	_, err := readSmall(ctx, place, name+"/"+stagedName, 1)
+	if absent(place, err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// Unstage undoes Stage. For any other model it needs no right to delete.
+func Unstage(ctx context.Context, place, name string) error {
+	if staged, err := Staged(ctx, place, name); !staged {
+		return err
+	}
+	return checkpoint.With(ctx, place, func(b checkpoint.Bucket) error { return b.Delete(ctx, name+"/"+stagedName) })
 }
 
 // Labels returns the name of the model that each label of a store is on.
@@ -232,7 +258,7 @@ func CompareModels(place, a, b string) int {
 	return strings.Compare(a, b)
 }
 
-// Earlier returns the models before a name that are not withdrawn, the latest first.
+// Earlier returns the models before a name that are neither withdrawn nor staged, the latest first.
 func Earlier(ctx context.Context, place, name string) (earlier []string, err error) {
 	all, err := Models(ctx, place)
 	if errors.Is(err, fs.ErrPermission) {
@@ -249,7 +275,11 @@ func Earlier(ctx context.Context, place, name string) (earlier []string, err err
 		if err != nil {
 			return nil, err
 		}
-		if instead == "" {
+		staged, err := Staged(ctx, place, other)
+		if err != nil {
+			return nil, err
+		}
+		if instead == "" && !staged {
 			earlier = append(earlier, other)
 		}
 	}

@@ -35,6 +35,7 @@ type Model struct {
 	Early *EarlyExplanation
 	// snapshot keeps files that have arrived since the job began out of all steps.
 	snapshot discovery.Snapshot
+	status   *proto.JobStatus
 }
 
 // New returns the model of a job's final status. dataRoot is where this machine has the data; empty: where the job says.
@@ -56,7 +57,7 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 		c.Recommender = r.Recommender
 		c.WorseThanConstant = r.WorseThanConstant(j, s.GetSplits())
 	}
-	return &Model{Result: r, Candidate: c, snapshot: s.GetSnapshot()}, err
+	return &Model{Result: r, Candidate: c, snapshot: s.GetSnapshot(), status: s}, err
 }
 
 // Export writes the model to dir. One with a serving budget comes from its checkpoint, which tells how often values occur,

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/proto"
@@ -137,8 +136,8 @@ func (m *Model) StoreResult(ctx context.Context, at string) error {
 	if bucket.Passing(err, false) { // a follower claims no number, and a damaged result is written anew
 		return err
 	}
-	for _, w := range cmp.Or(claimed, &report.Result{}).Warnings {
-		if strings.HasPrefix(w, report.Unjudged) && !slices.Contains(m.Result.Warnings, w) {
+	for _, w := range report.PublishingWarnings(cmp.Or(claimed, &report.Result{})) {
+		if !slices.Contains(m.Result.Warnings, w) {
 			m.Result.Warnings = append(m.Result.Warnings, w)
 		}
 	}

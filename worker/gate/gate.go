@@ -51,6 +51,8 @@ type Candidate struct {
 	Followed bool
 	// Replaces is the current model of its store, whichever job has published that. A model from scratch then gets a verdict too.
 	Replaces string
+	// Notes is a directory that gets the gate's record in place of the model's own folders, or empty.
+	Notes string
 }
 
 // Judge checks all files of a candidate, and its model if it has a predecessor. The verdict is nil if the gate does
@@ -60,12 +62,17 @@ func Judge(ctx context.Context, c Candidate) (*report.Verdict, error) {
 	if !c.Job.Gated() || measureOnly && cmp.Or(c.Artifact, c.Checkpoint) == "" {
 		return c.ByOwnScores(), nil
 	}
-	r, err := load(ctx, c.Checkpoint)                                 // a verdict stands, even if the files have changed since
-	if err == nil && (r == nil || r.Verdict == nil && c.retrains()) { // the store may have got its first model meanwhile
+	// A verdict stands, even if the files have changed since. But the store may have got its first model meanwhile, and a
+	// run may be published to any store at any time.
+	r, err := load(ctx, cmp.Or(c.Checkpoint, c.Artifact))
+	if err == nil && (r == nil || c.retrains() && (r.Verdict == nil || c.Notes != "")) {
 		r, err = c.examine(ctx, measureOnly)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if c.Notes != "" {
+		return r.Verdict, r.store(ctx, c.Notes)
 	}
 	return r.Verdict, r.store(ctx, c.Checkpoint, c.Artifact)
 }

@@ -8,8 +8,9 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"path"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/proto"
@@ -36,11 +37,24 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 	if err != nil {
 		return "", err
 	}
-	result := m.Result
-	next, err := newSuccessor(ctx, models, s, m.Job)
+	next, err := newSuccessor(ctx, models, m, time.Unix(0, s.GetCreatedUnixNano()))
 	if err != nil {
 		return "", err
 	}
+	judge := func() (*report.Verdict, error) {
+		return p.judge(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_JUDGE_MODEL, Checkpoint: from, Models: models, Job: s, Once: true})
+	}
+	return p.publish(ctx, m, next, judge, func(name string) error {
+		if err := p.add(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_ADD_MODEL, Checkpoint: from, Models: models, Name: name, Once: true}); err != nil {
+			return err
+		}
+		return p.Report(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_EXPLAIN_MODEL, Checkpoint: from, Models: models, Name: name, Job: s, Once: true})
+	})
+}
+
+// publish takes a model that was trained once through the gate into its store, and returns its location. judge runs the gate,
+// and add writes the model's folder.
+func (p *Publisher) publish(ctx context.Context, m *finish.Model, next *successor, judge func() (*report.Verdict, error), add func(name string) error) (string, error) {
 	// This spares the export of a model that comes too late. What counts is the same check when the pointer moves.
 	if current, err := next.current(ctx); err == nil && !p.force {
 		if was, err := next.check(ctx, current); err != nil {
@@ -49,49 +63,44 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 			return next.record(ctx)
 		}
 	}
-	if err := p.admit(ctx, m, next, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_JUDGE_MODEL, Checkpoint: from, Models: models, Job: s, Once: true}); err != nil {
+	if err := p.admit(ctx, m, next, judge); err != nil {
 		return "", err
 	}
-	name, err := claim(ctx, models, result, next.spent)
-	if err != nil {
+	if err := next.takeName(ctx, m.Result); err != nil {
 		return "", err
 	}
-	next.name, next.repeated = name, false
-	if err := next.model.write(ctx, claimedFile, name); err != nil {
+	if err := add(next.name); err != nil {
 		return "", err
 	}
-	if err := hashEntry(models, next.hash).begin(ctx); err != nil {
-		return "", err
-	}
-	if err := p.add(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_ADD_MODEL, Checkpoint: from, Models: models, Name: name, Once: true}); err != nil {
-		return "", err
-	}
-	if err := p.Report(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_EXPLAIN_MODEL, Checkpoint: from, Models: models, Name: name, Job: s, Once: true}); err != nil {
-		return "", err
-	}
-	if err := artifact.MoveNewest(ctx, models, func(current string) (string, error) {
-		if p.force {
-			return name, nil
+	if err := artifact.MoveNewest(ctx, next.models, func(current string) (string, error) {
+		if !p.force {
+			if was, err := next.check(ctx, current); err != nil || was != "" {
+				return current, err
+			}
 		}
-		if was, err := next.check(ctx, current); err != nil || was != "" {
-			return current, err
+		if next.label != "" && current != "" {
+			return current, nil
 		}
-		return name, nil
+		return next.name, nil
 	}); err != nil {
 		return "", next.discard(ctx, err)
 	}
-	if err := p.prune(ctx, models); err != nil { // who may not delete still publishes
-		slog.Warn("old models are not deleted", "place", models, "error", err)
+	location, err := next.record(ctx)
+	if err != nil {
+		return "", err
 	}
-	return next.record(ctx)
+	if err := p.prune(ctx, next.models); err != nil { // who may not delete still publishes
+		slog.Warn("old models are not deleted", "place", next.models, "error", err)
+	}
+	return location, nil
 }
 
 // admit has the publishing gate judge a model, and returns a follower.HeldBack if the model must stay out of its store.
-func (p *Publisher) admit(ctx context.Context, m *finish.Model, next *successor, e *proto.RemoteTask) error {
+func (p *Publisher) admit(ctx context.Context, m *finish.Model, next *successor, judge func() (*report.Verdict, error)) error {
 	var v *report.Verdict
 	var failure error
 	if m.Job.Gated() {
-		v, failure = p.judge(ctx, e)
+		v, failure = judge()
 	}
 	current, err := next.current(ctx)
 	if err != nil && !p.force {
@@ -194,9 +203,7 @@ func (p *Publisher) prune(ctx context.Context, models string) error {
 			return err
 		}
 		err = checkpoint.With(ctx, models, func(b checkpoint.Bucket) error {
-			if location != "" {
-				_, below := checkpoint.Split(location, 2)
-				run, _, _ := strings.Cut(below, "/")
+			for _, run := range runsOf(ctx, b, location) {
 				if err := deleteRun(ctx, b, run); err != nil {
 					return err
 				}
@@ -208,6 +215,19 @@ func (p *Publisher) prune(ctx context.Context, models string) error {
 		}
 	}
 	return nil
+}
+
+// runsOf returns the folders that a store has for a model's checkpoint: first that of the model before its final stage, if there is one.
+func runsOf(ctx context.Context, b checkpoint.Bucket, location string) (runs []string) {
+	if location == "" {
+		return nil
+	}
+	_, final := checkpoint.Split(location, 2)
+	if m, err := checkpoint.ReadManifest(ctx, b, trained.CheckpointsDir+"/"+final); err == nil && m.Measured != "" { // the store need not have it
+		_, measured := checkpoint.Split(m.Measured, 2)
+		runs = append(runs, path.Dir(measured))
+	}
+	return append(runs, path.Dir(final))
 }
 
 // deleteRun deletes the checkpoints of a run in a store, and the records of its event log unless a later job has the same.

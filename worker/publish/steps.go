@@ -1,4 +1,4 @@
-// Package publish lets a coordinator publish models to a model store, those of a follower and those of single jobs. It has nodes
+// Package publish publishes models to a model store: those of a follower, of single jobs and of finished runs. It has nodes
 // take the steps of package finish, and itself numbers the models, moves the store's pointer and deletes old ones.
 package publish
 
@@ -123,14 +123,19 @@ func (*Publisher) Findings(ctx context.Context, model string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	models, name := checkpoint.Split(model, 1)
-	current, err := artifact.Newest(ctx, models)
-	if err != nil {
+	if err := warnIfSuperseded(ctx, model, r); err != nil {
 		return nil, err
 	}
-	if current != name {
+	return r.Findings()
+}
+
+// warnIfSuperseded adds a warning to the result of a published model that is not its store's current one.
+func warnIfSuperseded(ctx context.Context, model string, r *report.Result) error {
+	models, name := checkpoint.Split(model, 1)
+	current, err := artifact.Newest(ctx, models)
+	if err == nil && current != name {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("%s as model %s, and the later model %s stays current: "+
 			"to go back, use fathom store back or --force-publish", report.Superseded, name, current))
 	}
-	return r.Findings()
+	return err
 }

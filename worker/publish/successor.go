@@ -10,10 +10,11 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/follower"
-	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/finish"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 // successor is the model of a job that is to become a store's current one.
@@ -28,11 +29,14 @@ type successor struct {
 	repeated bool
 	// spent are the models with its hash whose names it cannot take.
 	spent []string
+	// label is put on the model instead of making it the current one, or "".
+	label string
 }
 
 // newSuccessor reads what a store knows of a job that is done.
-func newSuccessor(ctx context.Context, models string, status *proto.JobStatus, j *job.Job) (s *successor, err error) {
-	s = &successor{models: models, hash: status.GetModelHash(), job: jobEntry(models, follower.IdentityOf(ctx))}
+func newSuccessor(ctx context.Context, models string, m *finish.Model, began time.Time) (s *successor, err error) {
+	j := m.Job
+	s = &successor{models: models, hash: m.Result.ModelHash, job: jobEntry(models, follower.IdentityOf(ctx))}
 	s.model = modelEntry(models, s.hash, j.Spec.Budget)
 	if j.Spec.From != nil {
 		s.from = j.Spec.From.StateHash
@@ -41,7 +45,7 @@ func newSuccessor(ctx context.Context, models string, status *proto.JobStatus, j
 		return nil, err
 	}
 	if s.began.IsZero() {
-		s.began = time.Unix(0, status.GetCreatedUnixNano())
+		s.began = began
 	}
 	all, err := artifact.ReadLineage(ctx, models)
 	if err != nil {
@@ -83,6 +87,28 @@ func (s *successor) findName(ctx context.Context, all artifact.Lineage, j *job.J
 	s.name = own.Name
 	s.repeated = current != "" && artifact.CompareModels(s.models, own.Name, current) < 0
 	return err
+}
+
+// takeName numbers the model. One that is to get a label keeps the number under which the store has it already.
+func (s *successor) takeName(ctx context.Context, r *report.Result) (err error) {
+	if s.label != "" && s.name != "" && !slices.Contains(s.spent, s.name) {
+		if _, err := artifact.ModelAt(ctx, s.models, s.name); err == nil {
+			return nil
+		}
+	}
+	if s.name, err = claim(ctx, s.models, r, s.spent); err != nil {
+		return err
+	}
+	s.repeated = false
+	if err := s.model.write(ctx, claimedFile, s.name); err != nil {
+		return err
+	}
+	if s.label != "" {
+		if err := artifact.Stage(ctx, s.models, s.name); err != nil {
+			return err
+		}
+	}
+	return hashEntry(s.models, s.hash).begin(ctx)
 }
 
 // current returns the name of the store's current model, or "".
@@ -131,9 +157,23 @@ func (s *successor) check(ctx context.Context, current string) (was string, err 
 	return "", err
 }
 
-// record tells the store that the model has been its current one, and returns its location.
+// record puts the label on the model, tells the store if the model has been its current one, and returns its location.
 func (s *successor) record(ctx context.Context) (string, error) {
-	err := s.job.write(ctx, publishedFile, s.name)
+	if s.label != "" {
+		if _, err := artifact.ModelAt(ctx, s.models, s.name); err != nil {
+			return "", follower.HeldBack{"the store had it as model " + s.name + ", which has been deleted"}
+		}
+		if err := artifact.SetLabel(ctx, s.models, s.label, s.name); err != nil {
+			return "", err
+		}
+		if current, err := s.current(ctx); err != nil || current != s.name {
+			return checkpoint.Join(s.models, s.name), err
+		}
+	}
+	err := artifact.Unstage(ctx, s.models, s.name)
+	if err == nil {
+		err = s.job.write(ctx, publishedFile, s.name)
+	}
 	if err == nil {
 		err = s.model.write(ctx, publishedFile, s.name)
 	}

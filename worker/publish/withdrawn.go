@@ -32,7 +32,7 @@ func withdrawLater(ctx context.Context, models, name string) error {
 }
 
 // unkept returns the numbered models to delete when the newest keep ones stay. Models in use stay as well. Withdrawn
-// ones are counted separately, so that they never displace a good one.
+// and staged ones are counted separately, so that they never displace a good one.
 func unkept(ctx context.Context, models string, keep int) (old []string, err error) {
 	all, err := numbers(ctx, models)
 	if err != nil {
@@ -42,20 +42,25 @@ func unkept(ctx context.Context, models string, keep int) (old []string, err err
 	if err != nil {
 		return nil, err
 	}
-	var good, withdrawn int
+	var good, others int
 	for _, n := range slices.Backward(all) {
 		name := modelName(n)
 		instead, err := artifact.Replacement(ctx, models, name)
 		if err != nil {
 			return nil, err
 		}
-		if (good >= keep || instead != "" && withdrawn >= keep) && !slices.Contains(pinned, name) {
+		staged, err := artifact.Staged(ctx, models, name)
+		if err != nil {
+			return nil, err
+		}
+		unused := instead != "" || staged
+		if (good >= keep || unused && others >= keep) && !slices.Contains(pinned, name) {
 			old = append(old, name)
 		}
-		if instead == "" {
-			good++
+		if unused {
+			others++
 		} else {
-			withdrawn++
+			good++
 		}
 	}
 	slices.Reverse(old)

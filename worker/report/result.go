@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/compute/supernet/strategy"
@@ -99,6 +101,8 @@ type Result struct {
 	Gate *Verdict `json:"gate,omitempty"`
 	// Artifact is the exported model.
 	Artifact *Artifact `json:"artifact,omitempty"`
+	// Published is the model's location in a store, in the output of fathom run --publish.
+	Published string `json:"published,omitempty"`
 	// Profile is there when the run was profiled.
 	Profile *Profile `json:"profile,omitempty"`
 }
@@ -227,6 +231,11 @@ const Superseded = "the job was published before"
 
 // Unjudged begins the warning of a job whose model has replaced another one without being compared with it.
 const Unjudged = "the publishing gate has not compared this model with the one that it replaces"
+
+// PublishingWarnings returns the warnings that a model store has added to a result.
+func PublishingWarnings(r *Result) []string {
+	return slices.DeleteFunc(slices.Clone(r.Warnings), func(w string) bool { return !strings.HasPrefix(w, Superseded) && !strings.HasPrefix(w, Unjudged) })
+}
 
 // Findings returns those members of the result that a summary shows and that a job's status does not tell.
 func (r *Result) Findings() ([]byte, error) {

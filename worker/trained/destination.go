@@ -84,7 +84,7 @@ func (d Destination) Deliver(ctx context.Context, last string) error {
 	if d.Name == d.Dir {
 		return nil
 	}
-	return copyFolder(ctx, d.Dir, d.Name, last)
+	return CopyFolder(ctx, d.Dir, d.Name, last)
 }
 
 // Local calls do with a directory that has the files at a location: itself, or a temporary copy of a bucket's folder.
@@ -93,14 +93,15 @@ func Local(ctx context.Context, location string, do func(dir string) error) erro
 		return do(location)
 	}
 	return InScratch(func(dir string) error {
-		if err := copyFolder(ctx, location, dir, ""); err != nil {
+		if err := CopyFolder(ctx, location, dir, ""); err != nil {
 			return err
 		}
 		return do(dir)
 	})
 }
 
-func copyFolder(ctx context.Context, from, to, last string) error {
+// CopyFolder copies the files at one location to another, the file named last after all others.
+func CopyFolder(ctx context.Context, from, to, last string) error {
 	return checkpoint.With(ctx, from, func(source checkpoint.Bucket) error {
 		names, err := source.List(ctx, "")
 		if err != nil {

@@ -23,6 +23,7 @@ const (
 	StoreDir       = "models"      // a follower's model store, unless it was given another
 	CheckpointsDir = "checkpoints" // also in a model store, unless the job names another folder
 	JobFile        = "job.json"
+	WholeJobFile   = "job.yaml" // the job as a file, with the defaults still open for the next update
 	ResultFile     = "result.json"
 	TuningFile     = "tuning.json"
 	FollowedFile   = "followed.json" // a follower's job

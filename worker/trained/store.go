@@ -39,6 +39,8 @@ type Version struct {
 	Hash      string    `json:"state_hash,omitempty"`
 	// Current is set for the model that the store stands for.
 	Current bool `json:"current"`
+	// Staged is set for a model that was published under a label, and has not been promoted.
+	Staged bool `json:"staged,omitempty"`
 	// ReplacedBy is set if the model is withdrawn.
 	ReplacedBy string `json:"replaced_by,omitempty"`
 	// Labels includes those of withdrawn models that this one replaces.
@@ -75,6 +77,9 @@ func (s Store) Versions(ctx context.Context) ([]Version, error) {
 		if v.ReplacedBy, err = artifact.Replacement(ctx, s.place, name); err != nil {
 			return nil, err
 		}
+		if v.Staged, err = artifact.Staged(ctx, s.place, name); err != nil {
+			return nil, err
+		}
 		at := checkpoint.Join(s.place, name)
 		if v.Published, err = artifact.PublishedAt(ctx, at); err == nil {
 			v.Hash, err = hashAt(ctx, at)
@@ -91,7 +96,7 @@ func (s Store) current(ctx context.Context) (string, error) {
 	return (&artifact.Pointer{Store: s.place, Label: artifact.NewestName}).Model(ctx)
 }
 
-// find returns the name of the model that a user means. Leading zeros of a number may be left out.
+// find returns the name of the model that a user means by a label or a version. Leading zeros of a number may be left out.
 func (s Store) find(ctx context.Context, version string) (string, error) {
 	names, err := artifact.Models(ctx, s.place)
 	if err != nil {
@@ -101,6 +106,9 @@ func (s Store) find(ctx context.Context, version string) (string, error) {
 		if VersionOf(name) == VersionOf(version) {
 			return name, nil
 		}
+	}
+	if labels, err := artifact.Labels(ctx, s.place); err != nil || labels[version] != "" {
+		return labels[version], err
 	}
 	return "", fault.Input(fmt.Errorf("%s has no version %q, only %s", s.place, version, strings.Join(names, ", ")))
 }
@@ -114,7 +122,7 @@ func VersionOf(name string) string {
 }
 
 // Back withdraws a version, or the current one if version is empty, in favor of the latest earlier one that is intact.
-// Withdrawing a version again changes nothing.
+// A staged version is replaced by the current one. Withdrawing a version again changes nothing.
 func (s Store) Back(ctx context.Context, version string) (err error) {
 	var name string
 	if version == "" {
@@ -130,7 +138,7 @@ func (s Store) Back(ctx context.Context, version string) (err error) {
 	} else if instead != "" { // the first attempt may have been interrupted
 		return artifact.Withdraw(ctx, s.place, name, instead)
 	}
-	earlier, err := artifact.Earlier(ctx, s.place, name)
+	earlier, err := s.replacements(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -143,6 +151,18 @@ func (s Store) Back(ctx context.Context, version string) (err error) {
 		refused = append(refused, err)
 	}
 	return fault.Input(errors.Join(refused...))
+}
+
+// replacements returns the models that may take the place of one that is withdrawn, the best first.
+func (s Store) replacements(ctx context.Context, name string) ([]string, error) {
+	staged, err := artifact.Staged(ctx, s.place, name)
+	if err != nil {
+		return nil, err
+	}
+	if current, err := s.current(ctx); err == nil && staged && current != name {
+		return []string{current}, nil
+	}
+	return artifact.Earlier(ctx, s.place, name)
 }
 
 // check reads a model and verifies its checksums.
@@ -171,21 +191,41 @@ func (s Store) Label(ctx context.Context, label, version string) error {
 	if _, err := artifact.ModelAt(ctx, s.place, label); err == nil {
 		return fault.Input(fmt.Errorf("%s is the name of a model in the store: choose another label", label))
 	}
-	name, err := s.find(ctx, version)
+	name, err := s.usable(ctx, version)
 	if err != nil {
-		return err
-	}
-	instead, err := artifact.Replacement(ctx, s.place, name)
-	if err != nil {
-		return err
-	}
-	if instead != "" {
-		return fault.Input(fmt.Errorf("version %s is withdrawn: fathom store restore undoes that", name))
-	}
-	if err := s.check(ctx, name); err != nil {
 		return err
 	}
 	return artifact.SetLabel(ctx, s.place, label, name)
+}
+
+// usable is find for a model that is to be served.
+func (s Store) usable(ctx context.Context, version string) (string, error) {
+	name, err := s.find(ctx, version)
+	if err != nil {
+		return "", err
+	}
+	instead, err := artifact.Replacement(ctx, s.place, name)
+	if err != nil {
+		return "", err
+	}
+	if instead != "" {
+		return "", fault.Input(fmt.Errorf("version %s is withdrawn: fathom store restore undoes that", name))
+	}
+	return name, s.check(ctx, name)
+}
+
+// Promote makes a version the current one, unless a later one is.
+func (s Store) Promote(ctx context.Context, version string) error {
+	name, err := s.usable(ctx, version)
+	if err != nil {
+		return err
+	}
+	return artifact.MoveNewest(ctx, s.place, func(current string) (string, error) {
+		if artifact.CompareModels(s.place, name, current) < 0 {
+			return "", fault.Input(fmt.Errorf("version %s is older than the current version %s: withdraw that with fathom store back, or publish the run again", name, current))
+		}
+		return name, artifact.Unstage(ctx, s.place, name)
+	})
 }
 
 // Unlabel removes a label.

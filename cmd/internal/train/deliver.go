@@ -37,7 +37,7 @@ func (s *Session) finish(ctx context.Context, last *proto.JobStatus, folder stri
 	if b := m.Job.Spec.Budget; b.Serves() && m.Result.Frontier == nil && s.Begin.Tell != nil {
 		s.Begin.Tell("%s: fits the model into its budget of %s", last.GetJob(), b.Serving)
 	}
-	err = s.persist(ctx, m.Job, func() error {
+	err = persist(ctx, m.Job, s.Begin.Tell, func() error {
 		_, err := m.Export(ctx, to, budget.Options{Keep: true}, func() (*artifact.Manifest, error) { return s.export(ctx, last, to) })
 		return err
 	})
@@ -61,7 +61,7 @@ func (s *Session) finish(ctx context.Context, last *proto.JobStatus, folder stri
 
 // judge adds the verdict. A model that is held back gets a checkpoint, unless its job has left one.
 func (s *Session) judge(ctx context.Context, m *finish.Model) error {
-	err := s.persist(ctx, m.Job, func() error { return m.Judge(ctx) })
+	err := persist(ctx, m.Job, s.Begin.Tell, func() error { return m.Judge(ctx) })
 	if err == nil && s.HoldsBack(m) && m.Checkpoint == "" { // the servers' data are about to be deleted
 		m.Result.AddCheckpoint(s.Control.Checkpoint(ctx, &proto.CheckpointRequest{Job: m.Result.Job}))
 	}

@@ -61,12 +61,12 @@ func CheckCatalogs(ctx context.Context, d job.Data) error {
 	return nil
 }
 
-// persist repeats a step that follows the training for as long as the job may wait for its storage.
-func (s *Session) persist(ctx context.Context, j *job.Job, step func() error) error {
+// persist repeats a step that follows the training for as long as the job may wait for its storage. tell may be nil.
+func persist(ctx context.Context, j *job.Job, tell func(string, ...any), step func() error) error {
 	err := step()
 	for end := time.Now().Add(j.Spec.Cluster.OutageLimit()); bucket.Passing(err, false) && time.Now().Before(end); err = step() {
-		if s.Begin.Tell != nil {
-			s.Begin.Tell("%s: waits for its storage: %s", j.Metadata.Name, text.Line(err.Error()))
+		if tell != nil {
+			tell("%s: waits for its storage: %s", j.Metadata.Name, text.Line(err.Error()))
 		}
 		if !ctxtime.Sleep(ctx, outagePause) {
 			return context.Cause(ctx)

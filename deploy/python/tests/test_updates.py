@@ -34,3 +34,16 @@ def test_catch_up_returns_the_newest_model_or_says_what_is_stuck(clicks: pd.Data
         fathom.catch_up(folder, "clicked", settings=settings)
     assert raised.value.code == 65
     assert fathom.load(tmp_path / "clicks-run").hash == model.hash
+
+
+def test_a_model_is_published_during_or_after_its_training(clicks: pd.DataFrame, tmp_path: Path) -> None:
+    store = tmp_path / "models"
+    first = fathom.train(clicks[:2500], "clicked", model="lr", epochs=1, publish=store)
+    second = first.update(clicks[2500:])
+    assert second.publish(store, label="canary") == "000002"
+    assert (fathom.load(store).hash, fathom.load(store / "canary").hash) == (first.hash, second.hash)
+    with pytest.raises(fathom.FathomError, match="(?s)failed the publishing gate.*not published") as raised:
+        fathom.train(clicks.assign(clicked=1 - clicks["clicked"]), "clicked", model="lr", epochs=1, publish=store)
+    assert raised.value.code == 65
+    with pytest.raises(fathom.InputError, match="needs the run"):
+        fathom.load(store).publish(tmp_path / "other")

@@ -77,18 +77,22 @@ func (f *JobFlags) Settings() []string {
 // AddModels declares the flags about the model store.
 func (f *JobFlags) AddModels(cmd *cobra.Command, publish string) {
 	cmd.Flags().StringVar(&f.Publish, "publish", "", publish)
-	cmd.Flags().UintVar(&f.Keep, "keep-models", 0, "number of models to keep in the model store (default 7 with --follow, else all)")
+	f.AddKeep(cmd)
 	cmd.Flags().BoolVar(&f.NewOnly, "new-only", false, "with --follow: skip the files that exist at the start, for example because the model of --from was trained on them")
+}
+
+// AddKeep declares --keep-models.
+func (f *JobFlags) AddKeep(cmd *cobra.Command) {
+	cmd.Flags().UintVar(&f.Keep, "keep-models", 0, "number of models to keep in the model store (default 7 with --follow, else all)")
 }
 
 // AddForce declares --force-publish.
 func (f *JobFlags) AddForce(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.Force, "force-publish", false, "publish the model even if it fails the publishing gate")
-	cmd.MarkFlagsMutuallyExclusive("follow", "force-publish")
+	if cmd.Flags().Lookup("follow") != nil {
+		cmd.MarkFlagsMutuallyExclusive("follow", "force-publish")
+	}
 }
-
-// PublishesFollowed is how the other commands describe it.
-const PublishesFollowed = "with --follow: directory or URL of the model store to publish to"
 
 // Check refuses the named flags without --follow, and values that no coordinator takes.
 func (f *JobFlags) Check(cmd *cobra.Command, names ...string) error {

@@ -2,32 +2,43 @@ package models
 
 import (
 	"context"
+	"errors"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/cmd/internal/train"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
 func NewStore(a *app.App) *cobra.Command {
 	return app.ParentOf(&cobra.Command{
 		Use:   "store",
-		Short: "List, roll back and label the versions in a model store",
-		Long: `List, roll back and label the versions in a model store.
+		Short: "Publish, promote, label and roll back the versions in a model store",
+		Long: `Publish, promote, label and roll back the versions in a model store.
 
 A model store is the directory or URL that --publish writes to. These commands change
 the store itself, so they need no cluster, and every fathom serve that reads the
-store follows within seconds. Each prints the versions afterwards. See docs/serving.md.`,
+store follows within seconds. Each prints the versions afterwards. A VERSION is a
+number or a label. See docs/serving.md.`,
 	},
 		storeCommand(a, "list STORE", cobra.ExactArgs(1), "List the versions, and show which are current, labelled or withdrawn", "", nil),
+		newStorePublish(a),
+		storeCommand(a, "promote STORE VERSION", cobra.ExactArgs(2), "Make a version that was published under a label the current one", "",
+			func(ctx context.Context, s trained.Store, args []string) error { return s.Promote(ctx, args[0]) }),
 		storeCommand(a, "back STORE [VERSION]", cobra.RangeArgs(1, 2), "Roll back: withdraw a version, by default the current one",
 			`The latest earlier version that is intact replaces it for fathom serve, predict and
 --from. A follower that publishes to the store sets the version's files aside and
 continues from its earlier model. Repeat the command to go further back. In scripts
-that may retry, name VERSION: withdrawing it twice changes nothing.`,
+that may retry, name VERSION: withdrawing it twice changes nothing. A canary that was
+never promoted is replaced by the current version.`,
 			func(ctx context.Context, s trained.Store, args []string) error {
 				return s.Back(ctx, app.OptionalArg(args))
 			}),
@@ -44,6 +55,42 @@ deletes it. If the label is on another version, it moves.`,
 		storeCommand(a, "unlabel STORE LABEL", cobra.ExactArgs(2), "Remove a label", "",
 			func(ctx context.Context, s trained.Store, args []string) error { return s.Unlabel(ctx, args[0]) }),
 	)
+}
+
+func newStorePublish(a *app.App) *cobra.Command {
+	var f app.JobFlags
+	var label string
+	cmd := storeCommand(a, "publish STORE RUN", cobra.ExactArgs(2), "Publish the model of a finished run, through the publishing gate",
+		`RUN is the working directory of fathom run, whose data must still be in place. The gate
+compares the model with the store's current one. If it fails, nothing is published, and
+the exit status is 65. Publishing a model twice changes nothing.`, nil)
+	list := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := errors.Join(f.Check(cmd), a.BeginComputing()); err != nil {
+			return err
+		}
+		if err := artifact.CheckLabel(label); err != nil && cmd.Flags().Changed("label") {
+			return fault.Input(err)
+		}
+		p := &train.Publication{Store: args[0], Label: label, Keep: f.Keep, Force: f.Force}
+		dir, err := filepath.Abs(args[1])
+		if err != nil {
+			return err
+		}
+		r, err := p.Publish(cmd.Context(), dir, a.Warnf)
+		if r == nil {
+			return err
+		}
+		if err != nil {
+			return app.NotPublished(err, p, args[1])
+		}
+		a.Warn(report.PublishingWarnings(r)...)
+		return list(cmd, args)
+	}
+	cmd.Flags().StringVar(&label, "label", "", app.LabelsModel)
+	f.AddKeep(cmd)
+	f.AddForce(cmd)
+	return cmd
 }
 
 // storeCommand makes a command that changes the store in its first argument, unless change is nil, and lists its versions.
@@ -80,6 +127,9 @@ func tellVersions(a *app.App, o app.Output, versions []trained.Version) error {
 		var state []string
 		if v.Current {
 			state = append(state, "current")
+		}
+		if v.Staged && v.ReplacedBy == "" {
+			state = append(state, "staged")
 		}
 		if v.ReplacedBy != "" {
 			state = append(state, "withdrawn")

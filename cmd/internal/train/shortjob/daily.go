@@ -12,12 +12,14 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/cmd/internal/train"
+	"github.com/fathom-train/fathom/worker/trained"
 
 	"github.com/fathom-train/fathom/cmd/internal/tune"
 	"github.com/fathom-train/fathom/deploy/jobfile"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
@@ -25,16 +27,13 @@ import (
 // The guesses of fathom init change with the data, and a model must keep its features from day to day. So a short job is
 // guessed only once: an update takes the job of the earlier run, and a follower keeps its guesses in its model store.
 
-// wholeJobFile is where a working directory has its job as a file, with the defaults still open for the next update.
-const wholeJobFile = "job.yaml"
-
 // Store writes the job into a working directory, with its sets and with locations that hold from there.
 func (w Whole) Store(path, dir string) error {
 	whole, err := w.standalone(path)
 	if err != nil {
 		return err
 	}
-	return train.WriteFile(filepath.Join(dir, wholeJobFile), whole)
+	return train.WriteFile(filepath.Join(dir, trained.WholeJobFile), whole)
 }
 
 // standalone returns the text that Store writes.
@@ -50,7 +49,7 @@ func (w Whole) standalone(path string) ([]byte, error) {
 	return source.Standalone(j.Spec.Data.Root, j.Spec.Checkpoint.Dir)
 }
 
-// earlierJob returns the job of the run in a working directory, for the files of a short job.
+// earlierJob returns the job of the run in a working directory, or of a model that a run has published, for the files of a short job.
 func earlierJob(ctx context.Context, dir string, given job.Data) ([]byte, error) {
 	root, err := bucket.Absolute(given.Root)
 	if err != nil {
@@ -63,7 +62,10 @@ func earlierJob(ctx context.Context, dir string, given job.Data) ([]byte, error)
 			}
 		}
 	}
-	for _, name := range []string{tune.BestJobFile, wholeJobFile} {
+	if model, err := artifact.Locate(ctx, dir); err == nil { // else it is no store
+		dir = model
+	}
+	for _, name := range []string{tune.BestJobFile, trained.WholeJobFile} {
 		earlier, err := checkpoint.ReadFile(ctx, dir, name)
 		if err == nil {
 			return job.Update(checkpoint.Join(dir, name), earlier, given)
@@ -73,7 +75,7 @@ func earlierJob(ctx context.Context, dir string, given job.Data) ([]byte, error)
 		}
 	}
 	return nil, fault.Input(fmt.Errorf("--from: %s has no %s, which an update of a data file or a short job needs: name the working directory of the earlier run, "+
-		"or name its job file with --set data.train=FILE", text.Line(dir), wholeJobFile))
+		"or name its job file with --set data.train=FILE", text.Line(dir), trained.WholeJobFile))
 }
 
 // guessesFile is where a model store has the proposal that completes its follower's short job.

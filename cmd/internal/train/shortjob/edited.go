@@ -54,7 +54,7 @@ type Followed struct {
 
 // ReadFollowed reads the job file of a working directory, which need not exist.
 func ReadFollowed(dir string) (*Followed, error) {
-	f := &Followed{Path: filepath.Join(dir, wholeJobFile)}
+	f := &Followed{Path: filepath.Join(dir, trained.WholeJobFile)}
 	var err error
 	if f.text, err = os.ReadFile(f.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read the job: %w", err)

@@ -181,6 +181,7 @@ def prepare(
     if isinstance(holdout := merged(settings).get("spec.data.holdout"), Mapping) and not holdout.keys() & {"column", "group"}:
         named["data.holdout.group"] = group  # this holdout replaces the one that init writes
     settings = merged(settings, {path: value for path, value in named.items() if value is not None})
+    options["publish"] = options.get("publish") and _data.location(options["publish"])
     file = directory / "job.yaml"
     if job is None:
         if data is None:

@@ -27,6 +27,7 @@ from ._running import REPORT, RESULT, RUN, begin, execute
 
 MANIFEST = "manifest.json"
 ATTEMPTS = 3
+PUBLISHING = ("--publish", "--force-publish", "--keep-models", "--fail-on-gate")  # flags of run that tune lacks
 SHORT_JOB = "data: {}\n"  # with --from, it stands for the job of that run
 
 
@@ -365,7 +366,8 @@ class Model:
         if not recipe.arguments:
             raise InputError("a saved model lacks its training data: load its working directory, or call fathom.train or fathom.tune")
         self._workdir()
-        recipe = replace(recipe, command="tune", arguments=recipe.arguments + flags(**options))
+        of_job = [argument for argument in recipe.arguments if not argument.startswith(PUBLISHING)]
+        recipe = replace(recipe, command="tune", arguments=of_job + flags(**options))
         model = Model._trained(execute(new_folder(workdir), recipe, progress))
         model._folders += self._folders
         return model
@@ -375,6 +377,21 @@ class Model:
         if not self._run.intact():
             raise InputError(f"the run in {self._run.path.parent} was deleted or replaced: give the data to fathom.train or fathom.tune")
         return self._run.path.parent
+
+    def publish(self, store: StrPath, *, label: str | None = None, **options: Any) -> str:
+        """Put the model into a model store, like `fathom store publish`, and return its version, such as "000012".
+
+        If it fails the publishing gate, this raises a FathomError with the code 65, unless you give force_publish=True.
+        With a `label` such as "canary", the store's current model stays in place.
+        """
+        if not self._has_workdir or self._source.path.parent != self._run.path.parent:
+            raise InputError("the gate needs the run that has trained this model: publish the model of fathom.train, or load its workdir")
+        arguments = [*flags(label=label, output="json", **options), "--", _data.location(store), str(self._workdir())]
+        versions = json.loads(run(["store", "publish", *arguments]))["versions"]
+        own = [version for version in versions if version.get("state_hash") == self.hash]
+        if not own:
+            raise FathomError(f"{store} has had this model before, and has deleted it since: force_publish=True publishes it again")
+        return str(own[-1]["version"])
 
     def shrink(self, budget: str | int, *, progress: bool = True, **options: Any) -> "Model":
         """Return a model within a budget such as "auto", "5%" or "200KB,cost=50%", like `fathom export --serving-budget`.

@@ -11,6 +11,7 @@ from ._progress import Progress
 
 RUN = "run"  # the working directory of the binary, inside ours
 RESULT, REPORT = "result.json", "report.html"
+PUBLICATION = "publish.json"  # it is there until the store has taken or refused the model
 EXIT_GATE = 65
 
 
@@ -46,6 +47,7 @@ def execute(folder: Folder, recipe: Recipe, progress: bool, **options: Any) -> F
         folder.keep()
         if isinstance(error, FathomError) and error.code == EXIT_GATE:
             accepting = " With fail_on_gate=False, the call returns such a model." if recipe.command == "run" else ""
+            accepting = " With force_publish=True, the call publishes such a model." if "not published" in str(error) else accepting
             error.add_note(f"The report is {directory / REPORT}.{accepting}")
         else:
             error.add_note(f"To continue, call fathom.resume({str(folder.path)!r}). Otherwise delete that directory.")

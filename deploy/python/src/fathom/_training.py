@@ -12,7 +12,7 @@ from ._data import Data
 from ._folders import Folder
 from ._job import Label, Recipe, merged, spelled
 from ._model import Model, fetch
-from ._running import RESULT, RUN, begin, execute
+from ._running import PUBLICATION, RESULT, RUN, begin, execute
 
 
 def train(
@@ -59,6 +59,7 @@ def train(
             of a recommender. `events=True` says that the data are an event log, and `columns` names its columns, as in
             {"user": "buyer"}. `clock` names the column with the time of a record. `hidden`, `dropout` and `batch_size` are
             the settings with these names.
+            `publish` is a model store that gets the model, and `publish_label` a label such as "canary": see `Model.publish`.
             All other options are flags of the two commands, such as positive_label="yes" or workers=4.
     """
     if isinstance(warm_start, Model):
@@ -85,7 +86,7 @@ def resume(workdir: StrPath, *, progress: bool = True, **options: Any) -> Model:
     recipe = Recipe.read(folder.path)
     if not recipe or not recipe.arguments:
         raise InputError(f"{folder.path} has no training that has begun: start one with fathom.train or fathom.tune")
-    if (folder.path / RUN / RESULT).exists() and not options:
+    if (folder.path / RUN / RESULT).exists() and not (folder.path / RUN / PUBLICATION).exists() and not options:
         return Model._trained(folder)
     return Model._trained(execute(folder, recipe, progress, **options))
 
