@@ -64,6 +64,7 @@ func (h host) Admit(ctx context.Context, j *job.Job, snapshot []byte) (*follower
 	}}
 	if a.before != nil {
 		admitted.From, admitted.Location = a.before.source, a.before.origin.Location
+		admitted.Unlearns = a.before.unlearns
 	}
 	return admitted, nil
 }

@@ -25,6 +25,8 @@ type predecessor struct {
 	inherited []*proto.Inherited
 	// changes are the differences between the two jobs that change scores.
 	changes []*proto.Notice
+	// unlearns names the changes after which training from scratch is better, if there are any.
+	unlearns string
 }
 
 // readModel reads what the model at a location is, and says where it lies: a place of models stands for its newest.
@@ -89,6 +91,11 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 	if err != nil {
 		return nil, err
 	}
+	if len(changes) > 0 {
+		if p.unlearns, err = next.Unlearns(before, j.Spec.From.NewLayers); err != nil {
+			return nil, err
+		}
+	}
 	changes = append(changes, shape.notices...)
 	if of.Artifact && next.Spec.From.Schedule == job.ScheduleContinue {
 		changes = append(changes, "spec.from.schedule is continue, and an artifact has no step count: the warm-up and the schedule start over")
@@ -117,13 +124,13 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 	if err != nil {
 		return nil, err
 	}
-	p.origin.Rearranged = len(moves) > 0 || shape.job != nil
+	p.origin.Rearranged = len(moves) > 0 || shape.job != nil || next.Spec.Data.VectorsOpen() // wide vectors widen the embedding
 	some := shape.job != nil
 	for _, part := range of.Inherit(layout.checkpointSchema()) {
 		some = some || part.Weights > 0
 		taken := part.String()
 		if _, moved := moves[part.Name]; moved {
-			taken = "continues, with dense inputs and classes matched by name"
+			taken = "continues, with fields, dense inputs and classes matched by name"
 		}
 		if shape.job == nil { // else its notice says what is kept
 			p.inherited = append(p.inherited, &proto.Inherited{Name: part.Name, Taken: taken})

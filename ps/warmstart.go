@@ -204,7 +204,7 @@ func (s *Server) reshape(ctx context.Context, builder *fsm.WarmStartBuilder, b c
 	return nil
 }
 
-// rearrange makes the builder match the dense inputs and classes of two jobs by name. Without the second, they are the same.
+// rearrange makes the builder match the fields, dense inputs and classes of two jobs by name. Without the second, they are the same.
 func rearrange(builder *fsm.WarmStartBuilder, earlier, spec []byte) error {
 	if len(spec) == 0 {
 		return nil
@@ -223,6 +223,11 @@ func rearrange(builder *fsm.WarmStartBuilder, earlier, spec []byte) error {
 			t.Size, data = m.Size(), m.Apply(data)
 		}
 		return t, data
+	}
+	for name, m := range moves {
+		if m.New() {
+			builder.AddTensor(fsm.DenseTensor{Name: name}, nil)
+		}
 	}
 	return err
 }

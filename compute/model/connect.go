@@ -32,7 +32,7 @@ const tensorsMax = 4096
 
 // connect builds the network of s.Blocks. An error begins with the setting that is at fault.
 func connect(s Spec, sig Signature) (*network, error) {
-	c := &connector{net: &network{pooled: make([]bool, len(sig.Fields))}, spec: s, sig: sig,
+	c := &connector{net: &network{sig: sig, pooled: make([]bool, len(sig.Fields))}, spec: s, sig: sig,
 		sides: map[string]sides{}, results: map[string]*value{}, read: map[string]bool{}, ports: map[string]bool{}}
 	if len(s.Blocks) > blocksMax {
 		return nil, c.at(-1, fmt.Errorf("the network has %d blocks, at most %d are possible", len(s.Blocks), blocksMax))

@@ -67,7 +67,11 @@ func (b *site) joinedInput(c *call, to map[string][]float32) {
 //	sum BLOCK      a sum of embeddings
 //	units LAYER    the units of a hidden layer
 //	pair A B       the product of two vectors
-func NestedAxes(m Model) Axes { return axesOf(m, nil, nil, true) }
+func NestedAxes(m Model) Axes {
+	a := unnamedAxes(m)
+	a.nameBlocks(a.nameParts)
+	return a
+}
 
 // Of returns the names along one dimension of a tensor.
 func (a Axes) Of(tensor string, dimension int) []string { return a.tensors[tensor][dimension] }
@@ -91,8 +95,13 @@ func vectorAxis(name string, size int) (names axis) {
 	return names
 }
 
-// nameParts adds to nameInputs what NestedAxes needs. It returns nil if that leaves the names of the result as they are.
-func (a Axes) nameParts(blocks []placed, b placed, in []axis) (names axis) {
+// vectorsOf returns the name of the first number of each vector.
+func vectorsOf(in ...axis) axis {
+	return slices.DeleteFunc(slices.Concat(in...), func(name string) bool { return !strings.HasSuffix(name, "/0") })
+}
+
+// nameParts adds to nameInputs what NestedAxes needs. It returns nil if the result has no names.
+func (a Axes) nameParts(b placed, in []axis) (names axis) {
 	switch b.Type {
 	case embeddingBlock.name, historyBlock.name, weightsBlock.name:
 		column := cmp.Or(b.Column, Embedding)
@@ -100,19 +109,22 @@ func (a Axes) nameParts(blocks []placed, b placed, in []axis) (names axis) {
 			column = Linear
 		}
 		for _, field := range b.fields {
+			if slices.Contains(a.silent, field) {
+				field += silentMark
+			}
 			names = append(names, vectorAxis(column+" "+field, b.width/len(b.fields))...)
 		}
 	case poolBlock.name:
 		return in[0]
 	case sumVectorsBlock.name:
 		names = vectorAxis("sum "+b.Name, b.width)
-		for _, term := range blocks {
+		for _, term := range a.net.blocks {
 			if slices.Contains(b.Inputs, term.Name) && (term.Type == biasBlock.name || term.Type == linearBlock.name) {
 				a.nameOutputs(term, names)
 			}
 		}
 	case pairProductsBlock.name:
-		vectors := slices.DeleteFunc(slices.Concat(in...), func(name string) bool { return !strings.HasSuffix(name, "/0") })
+		vectors := vectorsOf(in...)
 		for i := 0; i < len(vectors) && len(vectors)*(len(vectors)-1) == 2*b.width; i++ {
 			for _, second := range vectors[i+1:] {
 				names = append(names, "pair "+vectors[i]+" "+second)

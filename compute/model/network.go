@@ -11,6 +11,7 @@ import (
 // network runs a graph of blocks: forward in their order, and backward in the reverse order. That fixes the order in which
 // the gradients of a result with several readers are added.
 type network struct {
+	sig     Signature
 	columns []Column
 	params  []Param
 	// sources are the columns, then the histories, and last the dense inputs if there are any.

@@ -3,20 +3,23 @@ package model
 import (
 	"fmt"
 	"slices"
-
-	"github.com/fathom-train/fathom/compute/random"
 )
 
-// Axes says which weights of a network belong to which dense input or class, so that a warm start can match them by name.
+// Axes says which weights of a network belong to which field, dense input or class, so that a warm start can match them by name.
 type Axes struct {
 	// tensors has the axes of each tensor by its name.
 	tensors map[string][]axis
-	params  []Param
+	net     *network
+	tasks   []Task
+	// silent lists the new fields whose rows all start at zero.
+	silent []string
+	// terms marks the weights of linear blocks whose results are added to others.
+	terms map[string]bool
 	// Unmatched lists the multiclass tasks whose classes have no weights of their own.
 	Unmatched []string
 }
 
-// axis has a name for each position along one dimension of a tensor or a result. Most names are empty.
+// axis has a name for each position along one dimension of a tensor or a result. A name may be empty.
 type axis []string
 
 // placed is a block with the width of its result and its tensors.
@@ -29,30 +32,13 @@ type placed struct {
 	skipped []bool
 }
 
-// AxesOf returns those of a model that was built for these dense inputs and tasks.
-func AxesOf(m Model, dense []Port, tasks []Task) Axes { return axesOf(m, dense, tasks, false) }
-
-func axesOf(m Model, dense []Port, tasks []Task, nested bool) Axes {
-	net := networkOf(m)
-	a := Axes{tensors: map[string][]axis{}, params: net.params}
-	for _, p := range net.params {
-		for _, size := range p.Shape {
-			a.tensors[p.Name] = append(a.tensors[p.Name], make(axis, size))
-		}
-	}
-	results := map[string]axis{}
-	for _, b := range net.blocks {
-		var in []axis
-		for _, name := range b.Inputs {
-			in = append(in, results[name])
-		}
-		results[b.Name] = a.nameInputs(b, in)
-		if nested {
-			copy(results[b.Name], a.nameParts(net.blocks, b, in))
-		} else if b.Type == denseBlock.name {
-			results[b.Name] = denseAxis(b.Fields, dense)
-		}
-	}
+// AxesOf returns those of a model that was built for these tasks. silent lists the fields that an earlier model lacks, and whose
+// rows all start at zero.
+func AxesOf(m Model, tasks []Task, silent ...string) Axes {
+	a := unnamedAxes(m)
+	a.tasks, a.silent, a.terms = tasks, silent, map[string]bool{}
+	a.nameBlocks(a.nameForWarmStart)
+	net := a.net
 	for _, t := range tasks {
 		last := slices.IndexFunc(net.blocks, func(b placed) bool { return b.Task == t.Name })
 		if last < 0 {
@@ -63,6 +49,33 @@ func axesOf(m Model, dense []Port, tasks []Task, nested bool) Axes {
 		}
 	}
 	return a
+}
+
+func unnamedAxes(m Model) Axes {
+	a := Axes{tensors: map[string][]axis{}, net: networkOf(m)}
+	for _, p := range a.net.params {
+		for _, size := range p.Shape {
+			a.tensors[p.Name] = append(a.tensors[p.Name], make(axis, size))
+		}
+	}
+	return a
+}
+
+// nameBlocks passes names through the network. own names the results that are more than a copy of the block's inputs.
+func (a Axes) nameBlocks(own func(b placed, in []axis) axis) {
+	results := map[string]axis{}
+	for _, b := range a.net.blocks {
+		var in []axis
+		for _, name := range b.Inputs {
+			in = append(in, results[name])
+		}
+		names := a.nameInputs(b, in)
+		if names == nil {
+			names = make(axis, b.width)
+			copy(names, own(b, in))
+		}
+		results[b.Name] = names
+	}
 }
 
 // denseAxis names the numbers of some dense inputs, or of all. A vector of another size counts as another input.
@@ -79,7 +92,7 @@ func denseAxis(chosen []string, all []Port) (names axis) {
 	return names
 }
 
-// nameInputs passes the names of a block's inputs on to its tensors, and returns those of its result.
+// nameInputs passes the names of a block's inputs on to its tensors, and returns those of its result if it passes them on too.
 func (a Axes) nameInputs(b placed, in []axis) axis {
 	var joined axis
 	for i, name := range slices.Concat(in...) {
@@ -115,7 +128,7 @@ func (a Axes) nameInputs(b placed, in []axis) axis {
 		}
 		return joined
 	}
-	return make(axis, b.width)
+	return nil
 }
 
 // nameOutputs names the rows of the weights and of the bias with which a block ends.
@@ -138,93 +151,4 @@ func (a Axes) nameClasses(blocks []placed, at int, classes axis) bool {
 		})
 	}
 	return false
-}
-
-// Move rearranges a tensor of an earlier network.
-type Move struct {
-	// from has, for each dimension and position, the earlier position or -1. was is the earlier shape.
-	from [][]int
-	was  []int
-	to   Param
-}
-
-// Moves returns, by name, the tensors whose dense inputs or classes are not where they were in an earlier network. It leaves
-// out those whose shape has changed for another reason.
-func (a Axes) Moves(earlier Axes) map[string]Move {
-	moves := map[string]Move{}
-	for _, p := range a.params {
-		old, now := earlier.tensors[p.Name], a.tensors[p.Name]
-		if len(old) != len(now) || slices.EqualFunc(old, now, slices.Equal) {
-			continue
-		}
-		m := Move{to: p}
-		for d := range now {
-			if from, ok := now[d].within(old[d]); ok {
-				m.from, m.was = append(m.from, from), append(m.was, len(old[d]))
-			}
-		}
-		if len(m.from) == len(now) {
-			moves[p.Name] = m
-		}
-	}
-	return moves
-}
-
-// within returns the position of each name in another axis, or -1. Equal names are matched in their order, and both axes must
-// have equally many empty ones.
-func (x axis) within(old axis) (from []int, ok bool) {
-	left := map[string][]int{}
-	for i, name := range old {
-		left[name] = append(left[name], i)
-	}
-	for _, name := range x {
-		switch at := left[name]; {
-		case len(at) > 0:
-			from, left[name] = append(from, at[0]), at[1:]
-		case name == "":
-			return nil, false
-		default:
-			from = append(from, -1)
-		}
-	}
-	return from, len(left[""]) == 0
-}
-
-// Size is the number of weights after the move.
-func (m Move) Size() int { return m.to.Size() }
-
-// From returns the earlier position of each one along a dimension, or -1.
-func (m Move) From(dimension int) []int { return m.from[dimension] }
-
-// Adds reports whether some of the weights are new.
-func (m Move) Adds() bool { return slices.Contains(slices.Concat(m.from...), -1) }
-
-// Apply rearranges the earlier weights, and the optimizer's slots behind them if these come one for each weight. New weights
-// are zero, so that they change no score, unless they are the gains of a normalization.
-func (m Move) Apply(data []float32) (moved []float32) {
-	size, fill := Param{Shape: m.was}.Size(), float32(0)
-	if m.to.Init.Kind == random.Constant {
-		fill = m.to.Init.Scale
-	}
-	for ; len(data) >= size; data, fill = data[size:], 0 {
-		if moved = m.gather(moved, data[:size], 0, fill); len(data)%size != 0 {
-			break
-		}
-	}
-	return moved
-}
-
-// gather appends what becomes of a slice of the earlier tensor that spans the dimensions from d on.
-func (m Move) gather(dst, old []float32, d int, fill float32) []float32 {
-	if d == len(m.from) {
-		return append(dst, old[0])
-	}
-	for _, at := range m.from[d] {
-		if at >= 0 {
-			dst = m.gather(dst, row(old, at, len(old)/m.was[d]), d+1, fill)
-		} else {
-			dst = append(dst, slices.Repeat([]float32{fill}, Param{Shape: m.to.Shape[d+1:]}.Size())...)
-		}
-	}
-	return dst
 }

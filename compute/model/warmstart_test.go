@@ -34,7 +34,7 @@ func TestMovedTensorsKeepTheLogits(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			return m, AxesOf(m, dense, tasks)
+			return m, AxesOf(m, tasks)
 		}
 		old, was := build("SML", Port{Name: "a", Size: 2}, Port{Name: "b", Size: 1}, Port{Name: "c", Size: 1})
 		now, is := build("LXYS", Port{Name: "c", Size: 1}, Port{Name: "d", Size: 2}, Port{Name: "a", Size: 2})

@@ -84,6 +84,8 @@ type Admission struct {
 	// From is the model that it continues from, or nil. Location is where that lies.
 	From     *checkpoint.Source
 	Location string
+	// Unlearns names the changes of the job that cost that model a part of what it has learned.
+	Unlearns string
 	// Submit returns the job's number and the write that creates it. It is called while a commit is decided.
 	// A chained job may rely on From staying where it is. One that resumes looks for checkpoints of its own.
 	Submit func(chained, resumes bool) (uint64, *Write, error)

@@ -2,6 +2,7 @@ package follower
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -89,6 +90,9 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	}
 	link.Dropped = head != nil && head.Fresh != nil && j.Spec.From.Replaces == ""
 	a, err := m.admit(ctx, f, j, files.snapshot)
+	if (errors.Is(err, job.ErrNewLayers) || err == nil && a.Unlearns != "") && f.retrains(all) && !f.retrainedForEdit(head) {
+		return m.retrainForEdit(ctx, f, *head)
+	}
 	if err != nil {
 		return fmt.Errorf("the job for new files: %w", err)
 	}

@@ -81,6 +81,31 @@ func (m *Manager) retrain(ctx context.Context, f *follower) (wait bool, err erro
 	})
 }
 
+// retrainedForEdit reports whether a link's retraining is one that the job, as it is now, has called for.
+func (f *follower) retrainedForEdit(l *chain.Link) bool {
+	return l.Fresh != nil && l.Fresh.Edit == f.job.Digest()
+}
+
+// retrainForEdit makes a retraining due, because an update under the edited job would lose what the head has learned. It replaces
+// a retraining under an earlier job.
+func (m *Manager) retrainForEdit(ctx context.Context, f *follower, head chain.Link) error {
+	fresh := chain.Fresh{Job: f.freshName(&head), Edit: f.job.Digest()}
+	due := func(l *chain.Link) { l.Fresh = &fresh }
+	m.Log.Warn("the job has changed so that an update would lose what the model has learned, so it is retrained first", "model", head.Name())
+	if head.Fresh == nil {
+		return m.amend(ctx, f, head.Number, due)
+	}
+	replaced := leftover{link: head}
+	err := m.commit(ctx, func(jobs Jobs) (*Write, error) {
+		replaced.runs = runsOf(jobs, head.Fresh.JobNumber)
+		return nil, nil
+	})
+	if err != nil {
+		return err
+	}
+	return m.removeLeftover(ctx, f, replaced, fresh.Job, due)
+}
+
 func (m *Manager) setFresh(f *follower, link chain.Link, fresh chain.Fresh) *Write {
 	link.Fresh = &fresh
 	return m.setLinks(f, []chain.Link{link})
@@ -199,6 +224,12 @@ func (m *Manager) compareRetrained(ctx context.Context, f *follower, all chain.C
 		return "continues from the retrained model, which somebody has accepted", nil
 	}
 	const dropped = "the retrained model is not used: "
+	if f.retrainedForEdit(head) {
+		update.Spec.From = from
+		return "continues from the model that was retrained for the changed job", nil
+	} else if fresh.Edit != "" {
+		return dropped + "the job has changed again", nil
+	}
 	if why, err := outgrows(ctx, update.Spec.Budget, head); why != "" || err != nil {
 		return dropped + why, err
 	}

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/optim"
 )
 
@@ -19,7 +21,7 @@ type From struct {
 	// StateHash is that model's hash; the coordinator fills it in.
 	StateHash string `json:"state_hash,omitempty"`
 	// NewLayers says that the network has weights which that model lacks, so that it gets the full
-	// default learning rate. Filled in like the hash.
+	// default learning rate. Filled in like the hash. A user sets it to allow layers that begin again: see Unlearns.
 	NewLayers bool `json:"new_layers,omitempty"`
 	// ZeroRows says that new rows start at zero, which is what their values were scored with while
 	// they had none. Filled in like the hash.
@@ -133,10 +135,10 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
+	network, err := next.continuation(before)
 	// The towers scale a vector to length 1, so from zero a single step would point a new item right at its user.
-	from.ZeroRows = l.trained() && next.Spec.Data.Retrieval() == nil
-	random, grown, err := next.newWeights(before)
-	from.NewLayers = len(random) > 0 || grown
+	from.ZeroRows = l.trained() && !network.Stuck && next.Spec.Data.Retrieval() == nil
+	from.NewLayers = len(network.random) > 0 || network.grown
 	return next, err
 }
 
@@ -176,25 +178,32 @@ func (j *Job) keepCalibration(before *Job) {
 	}
 }
 
-// newWeights lists the tensors that cannot be taken over from the job before, and reports whether others gain weights.
-func (j *Job) newWeights(before *Job) (random []string, grown bool, err error) {
-	moves, err := j.Moves(before)
-	if err != nil {
-		return nil, false, err
+// continuation is what a warm start makes of the earlier network.
+type continuation struct {
+	model.Trial
+	// random lists the tensors that cannot be taken over, and grown says that others gain weights which must be trained from zero.
+	random []string
+	grown  bool
+}
+
+func (j *Job) continuation(before *Job) (c continuation, err error) {
+	is, was, err1 := j.axes(before)
+	moves, err2 := j.Moves(before)
+	old, err3 := before.Dense()
+	now, err4 := j.Dense()
+	if err := cmp.Or(err1, err2, err3, err4); err != nil {
+		return c, err
 	}
-	old, err := before.Dense()
-	if err != nil {
-		return nil, false, err
-	}
-	now, err := j.Dense()
+	c.Trial = is.Try(was)
 	for _, d := range now {
 		if m, moved := moves[d.Name]; moved {
-			grown = grown || m.Adds()
+			c.grown = c.grown || m.Adds()
 		} else if !slices.ContainsFunc(old, func(o Dense) bool { return o.Name == d.Name && o.Size == d.Size }) {
-			random = append(random, d.Name)
+			c.random = append(c.random, d.Name)
+			c.Restarts = c.Restarts || strings.HasPrefix(d.Name, model.SelectorPrefix) // the trial has no selector
 		}
 	}
-	return random, grown, err
+	return c, nil
 }
 
 // keepNetwork gives the job the network of the one before where it leaves its own open.

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,11 +15,40 @@ import (
 // compensate for, with their effects. j is a result of GoOn. If there are none, the job starts with
 // the scores of the earlier model.
 func (j *Job) Changes(before *Job) ([]string, error) {
+	c, err := j.changes(before)
+	return c.lines(), err
+}
+
+// ErrNewLayers is the refusal of a warm start whose scores would come from untrained layers.
+var ErrNewLayers = errors.New("layers of the network would begin again with random weights")
+
+// Unlearns names the changes through which the model loses a part of what it has learned, so that training from scratch is the better
+// choice. It is empty if there are none. j is a result of GoOn. The error is ErrNewLayers if layers begin again and that is not allowed.
+func (j *Job) Unlearns(before *Job, allowed bool) (string, error) {
+	c, err := j.changes(before)
+	var causes []string
+	for _, effect := range c.effects {
+		if slices.Contains(unlearning, effect) {
+			causes = append(causes, c.causes[effect]...)
+		}
+	}
+	why := listCauses(causes)
+	if c.restarts && !allowed {
+		return why, fmt.Errorf("%s: %w: train from scratch, or set spec.from.new_layers to true if the new data are enough to train these layers", why, ErrNewLayers)
+	}
+	return why, err
+}
+
+func (j *Job) changes(before *Job) (c changes, err error) {
 	l, err := newLineage(before, j)
 	if err != nil {
-		return nil, err
+		return c, err
 	}
-	var c changes
+	network, err := j.continuation(before)
+	if err != nil {
+		return c, err
+	}
+	c.restarts = network.Restarts
 	old, now := before.Spec.Data.ResolvedFields(), j.Spec.Data.ResolvedFields()
 	c.fieldList(old, now)
 	for i, f := range now {
@@ -32,23 +62,16 @@ func (j *Job) Changes(before *Job) ([]string, error) {
 	c.tasks(before.Spec.Data.Tasks, j.Spec.Data.Tasks)
 	for _, d := range differences(leaves(before.WithoutInt8()), leaves(j.WithoutInt8())) {
 		otherModel := before.Spec.Model.Name != j.Spec.Model.Name && within(d.Path, "spec.model") && d.Path != "spec.model.name"
+		sameScores := within(d.Path, "spec.model") && !network.Shifts && !network.Restarts
 		list, _, _ := strings.Cut(d.Path, "[")
-		if !slices.Contains([]string{"spec.data.fields", "spec.data.dense", "spec.data.tasks"}, list) && !otherModel {
+		if !slices.Contains([]string{"spec.data.fields", "spec.data.dense", "spec.data.tasks"}, list) && !otherModel && !sameScores {
 			c.setting("", d.Path, d)
 		}
 	}
 	if was := before.Spec.Model.Name; was == model.SharedBottom && j.Spec.Model.Name != was && j.Spec.Model.Name == j.defaultModel() {
 		c.add("the default model depends on the tasks", "to keep the network, set spec.model.name to "+was)
 	}
-	random, _, err := j.newWeights(before)
-	if err != nil {
-		return nil, err
-	}
-	if len(old) == len(now) && c.causes[otherNetwork] == nil { // otherwise it has been said
-		for _, name := range random {
-			c.add("tensor "+name, "the earlier model has none of this shape, so it starts untrained")
-		}
-	}
+	c.network(network)
 	if j.Spec.Data.movesRecords(before.Spec.Data) {
 		c.add("records that the earlier model has seen get other splits or folds", "their labels can leak into the scores and the statistics; train on new files only, or see spec.data.identity")
 	}
@@ -56,13 +79,33 @@ func (j *Job) Changes(before *Job) ([]string, error) {
 	if replays(before.Spec.Train.Optimizer) && !replays(j.Spec.Train.Optimizer) && j.stateOf(nil) != "" {
 		c.add("without every_row, the servers store the rows with fewer bits", settings["spec.train.state_precision"].effect)
 	}
-	return c.lines(), nil
+	return c, nil
+}
+
+// network adds what the trial of the network has shown, unless another change explains it.
+func (c *changes) network(n continuation) {
+	if slices.ContainsFunc(c.effects, func(effect string) bool { return slices.Contains(unlearning, effect) }) {
+		return
+	}
+	if !n.Shifts && !n.Restarts {
+		return
+	}
+	for _, cause := range c.causes[notLearned] {
+		c.add(cause, otherScores)
+	}
+	if len(c.causes[notLearned]) == 0 {
+		for _, name := range n.random {
+			c.add("tensor "+name+" has another shape", otherNetwork)
+		}
+	}
 }
 
 // changes collects what has changed by its effect, so that a change to many fields is one line.
 type changes struct {
 	effects []string
 	causes  map[string][]string
+	// restarts says that the scores depend on layers with random weights.
+	restarts bool
 }
 
 func (c *changes) add(cause, effect string) {
@@ -82,13 +125,16 @@ const causesNamed = 4
 
 func (c *changes) lines() (all []string) {
 	for _, effect := range c.effects {
-		causes := c.causes[effect]
-		if more := len(causes) - causesNamed; more > 0 {
-			causes = append(causes[:causesNamed], fmt.Sprintf("and %d more", more))
-		}
-		all = append(all, strings.Join(causes, "; ")+": "+effect)
+		all = append(all, listCauses(c.causes[effect])+": "+effect)
 	}
 	return all
+}
+
+func listCauses(causes []string) string {
+	if more := len(causes) - causesNamed; more > 0 {
+		causes = append(causes[:causesNamed:causesNamed], fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(causes, "; ")
 }
 
 // setting adds a changed setting that has an effect of its own.
@@ -114,19 +160,14 @@ func (c *changes) fieldList(old, now []Field) {
 		if i := slices.IndexFunc(gone, func(was Field) bool {
 			return was.Column == f.Column && was.Part == f.Part && was.Until == f.Until && slices.Equal(was.Cross, f.Cross)
 		}); i >= 0 {
-			c.add(fmt.Sprintf("field %s is renamed to %s", gone[i].Name, f.Name),
-				"embeddings are stored under the field's name, so all its values are new to the model; to keep them, keep the name and set column")
+			c.add(fmt.Sprintf("field %s is renamed to %s", gone[i].Name, f.Name), otherName)
 			gone = slices.Delete(gone, i, i+1)
 			continue
 		}
-		c.add("field "+f.Name+" is new", "the model has not learned its values yet")
+		c.add("field "+f.Name+" is new", notLearned)
 	}
 	for _, f := range gone {
 		c.add("field "+f.Name+" is removed", forgotten)
-	}
-	if len(old) != len(now) {
-		c.add(fmt.Sprintf("there were %d fields and are %d", len(old), len(now)),
-			"layers whose size depends on that start from random weights, so scores are off until they have been retrained")
 	}
 }
 
@@ -163,7 +204,7 @@ func (c *changes) field(was, is Field) {
 func (c *changes) embedding(name string, l lineage, old, now []embedding.Part, otherKeys bool) {
 	field := "field " + name
 	if otherKeys || !l.sameRows(old, now) {
-		c.add(field+" maps its values to other rows", "what was learned about them is lost (the mapping depends on share, on spec.embedding, and for hashed fields on the fields before them)")
+		c.add(field+" maps its values to other rows", otherRows)
 		return
 	}
 	if len(now) > len(old) {
@@ -173,7 +214,7 @@ func (c *changes) embedding(name string, l lineage, old, now []embedding.Part, o
 		was, is := &l.old.Tables[p.Table], &l.now.Tables[l.successors[p.Table]]
 		switch a, b := was.EmbeddingWidth(), is.EmbeddingWidth(); {
 		case a != b:
-			c.add(fmt.Sprintf("%s had %d dimensions and has %d", field, a, b), "only the dimensions that both models have are kept")
+			c.add(fmt.Sprintf("%s had %d dimensions and has %d", field, a, b), otherWidth)
 		case a > 0 && was.Precision != is.Precision:
 			c.add(fmt.Sprintf("%s had precision %s and has %s", field, clip(was.Precision), clip(is.Precision)), "the embeddings are rounded differently, which changes the scores")
 		}

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -42,7 +43,7 @@ func TestChangesAreNamed(t *testing.T) {
 		{"", "spec.data.fields[0]={name: visitor, column: user}", "field user is renamed to visitor: "},
 		{"", "spec.data.fields[0].column=device", "field user: column was user and is device: "},
 		{"", "spec.data.fields[0].name=device", "field device is new"},
-		{"", "spec.data.fields[3].name=city", "there were 3 fields and are 4"},
+		{"", "spec.data.fields[3].name=city", "field city is new: the model has not learned it yet"},
 		{"", "spec.data.fields[2].transform=none", "field price: transform was log and is none: "},
 		{"", "spec.data.fields[2]={name: price}", "field price: type was numeric and is categorical: "},
 		{"", "spec.data.fields[1].separator=;", "field item: separator was not set and is ;"},
@@ -152,5 +153,40 @@ func TestADayOfOneStepIsLearned(t *testing.T) {
 	w := []float32{0}
 	if o.Update(w, make([]float32, o.Slots(1)), []float32{1}, optim.At(71)); w[0] == 0 {
 		t.Error("the only step has a learning rate of 0")
+	}
+}
+
+func TestChangesThatUnlearn(t *testing.T) {
+	const city = "spec.data.fields[3].name=city"
+	for _, c := range []struct {
+		yesterday, today, want string
+		refused                bool
+	}{
+		{"spec.model.name=dcnv2", city, "", false},
+		{"spec.model.name=dcnv2", "spec.data.fields[3]={name: rate, cross: [user, item], statistic: target}", "", false},
+		{"spec.model.name=fm", "spec.data.dense=[{name: age}]", "", false},
+		{"spec.model.name=deepfm", "spec.train.optimizer.name=adam", "", false},
+		{"spec.model.name=autoint", city, "field city is new", false},
+		{"spec.model.name=deepfm", "spec.data.fields=[{name: user}, {name: item}]", "field price is removed", false},
+		{"spec.model.name=deepfm", "spec.data.fields[2]={name: price}", "field price: type was numeric and is categorical", false},
+		{"spec.model.name=deepfm", "spec.model.hidden=[8]", "spec.model.hidden was [128,64] and is [8]", true},
+		{"spec.model.name=deepfm", "spec.model.name=dcnv2", "spec.model.name was deepfm and is dcnv2", true},
+	} {
+		before, next, err := continued(t, []string{c.yesterday}, c.today)
+		if err != nil {
+			t.Fatal(err)
+		}
+		why, err := next.Unlearns(before, false)
+		if _, allowed := next.Unlearns(before, true); why != c.want || errors.Is(err, ErrNewLayers) != c.refused || allowed != nil {
+			t.Errorf("%s, then %s: got %q, want %q; errors %v and %v", c.yesterday, c.today, why, c.want, err, allowed)
+		}
+	}
+}
+
+// Such rows are the factors of a product.
+func TestNewFieldOfMultipliedRowsStartsAtRandom(t *testing.T) {
+	_, next, err := continued(t, []string{"spec.embedding={method: qr, buckets: 10, remainders: 10, combine: mult}"}, "spec.data.fields[3].name=city")
+	if err != nil || next.Spec.From.ZeroRows {
+		t.Errorf("the rows start at zero; error %v", err)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 )
 
-// keepOrder puts the fields into the order of the earlier job: the network's weights and the salts of
+// keepOrder puts the fields into the order of the earlier job: the vectors of FFM and the salts of
 // hashed fields go by position. New fields take the places of those that are gone, and follow the
 // others when there are no such places left. Dense inputs keep their order too, with the new ones last.
 func (j *Job) keepOrder(before *Job) {
@@ -72,8 +72,9 @@ func (l lineage) trained() bool {
 		}
 	}
 	for i, t := range l.now.Tables {
-		if t.Factor && !slices.Contains(l.successors, i) {
-			return false // its rows are multiplied with each other
+		old := slices.Index(l.successors, i)
+		if t.Factor && (old < 0 || len(t.Fields) > len(l.old.Tables[old].Fields)) {
+			return false // the rows of a new field are multiplied with each other
 		}
 		widest = max(widest, t.EmbeddingWidth())
 	}

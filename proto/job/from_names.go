@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
 )
 
-// A warm start matches dense inputs, tasks and classes by name.
+// A warm start matches fields, dense inputs, tasks and classes by name.
 
 // sortLike gives a list the order of an earlier one, with the new elements last. place returns -1 for those.
 func sortLike[T any](list []T, place func(T) int) {
@@ -60,25 +61,35 @@ func (j *Job) keepTasks(before *Job) error {
 	return nil
 }
 
-func (j *Job) axes() (model.Axes, error) {
-	net, err := j.Network()
+// axes names the weights of the job's network and of an earlier one.
+func (j *Job) axes(before *Job) (now, old model.Axes, err error) {
+	was, err := before.Network()
 	if err != nil {
-		return model.Axes{}, err
+		return now, old, err
 	}
-	var dense []model.Port
-	for _, in := range j.Spec.Data.Dense {
-		dense = append(dense, model.Port{Name: in.Name, Size: in.Size})
+	is, err := j.Network()
+	if err != nil {
+		return now, old, err
 	}
-	return model.AxesOf(net, dense, j.Spec.Data.Tasks), nil
+	return model.AxesOf(is, j.Spec.Data.Tasks, j.silentFields(before)...), model.AxesOf(was, before.Spec.Data.Tasks), nil
 }
 
-// Moves returns, by name, the tensors of an earlier job that must be rearranged for this one's dense inputs and classes.
-func (j *Job) Moves(before *Job) (map[string]model.Move, error) {
-	old, err := before.axes()
-	if err != nil {
-		return nil, err
+// silentFields lists the fields that the earlier job lacks, unless they begin with trained rows or with vectors.
+func (j *Job) silentFields(before *Job) (names []string) {
+	old := before.Spec.Data.ResolvedFields()
+	fields := j.Spec.Data.ResolvedFields()
+	for _, f := range fields {
+		owner := fields[fieldNamed(fields, cmp.Or(f.Share, f.Name))]
+		if fieldNamed(old, f.Name) < 0 && fieldNamed(old, owner.Name) < 0 && owner.Vectors == nil && j.Spec.Embedding.Method != embedding.Unified {
+			names = append(names, f.Name)
+		}
 	}
-	now, err := j.axes()
+	return names
+}
+
+// Moves returns, by name, the tensors of an earlier job that must be rearranged for this one's fields, dense inputs and classes.
+func (j *Job) Moves(before *Job) (map[string]model.Move, error) {
+	now, old, err := j.axes(before)
 	if err != nil {
 		return nil, err
 	}

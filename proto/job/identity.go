@@ -68,6 +68,9 @@ func (d Data) inputColumns() (all []string) {
 // IdentityFields returns the fields whose values make up a record's identity. A field that is named like its column stands
 // for all that read it, so that adding a statistic moves no record.
 func (d Data) IdentityFields() []Field {
+	if d.DrawnBy != nil {
+		return d.DrawnBy
+	}
 	fields, columns, named := append(d.ResolvedFields(), d.Removed...), d.IdentityColumns(), map[string]bool{}
 	for _, f := range fields {
 		named[f.Name] = f.Name == f.Column && f.Key == "" && len(f.WithoutKeys) == 0
@@ -78,12 +81,23 @@ func (d Data) IdentityFields() []Field {
 	})
 }
 
-// keepIdentity leaves the records in the splits and folds that they had for the earlier model, also if columns are added.
+// ReadAs returns the data with the fields and dense inputs of another model. A random holdout keeps its records, unless a
+// dense input that the other model lacks has drawn them.
+func (d Data) ReadAs(other Data) Data {
+	if d.Holdout.Random() {
+		d.Identity.Columns, d.DrawnBy = d.IdentityColumns(), d.IdentityFields()
+	}
+	d.Fields, d.Dense = other.Fields, other.Dense
+	return d
+}
+
+// keepIdentity leaves the records in the splits and folds that they had for the earlier model, also if columns are added. The
+// earlier model can then read the held-out records of an update.
 func (d *Data) keepIdentity(was Data) {
-	if d.Identity.Chosen = ""; !was.draws() || d.Format == FormatSynthetic || was.Format == FormatSynthetic {
+	if d.Identity.Chosen = ""; !was.draws() && !d.draws() || d.Format == FormatSynthetic || was.Format == FormatSynthetic {
 		return
 	}
-	if d.Identity.By == "" && (d.Rules >= RulesRecords || was.Identity.By != "") {
+	if d.Identity.By == "" && was.draws() && (d.Rules >= RulesRecords || was.Identity.By != "") {
 		d.Identity.By = was.IdentifiedBy()
 	}
 	before, now := was.inputColumns(), d.inputColumns()

@@ -136,8 +136,8 @@ var jobRules = map[string]rule{
 	"spec.from.model":      means("The location of the earlier model: a checkpoint, an artifact (which has the weights but no optimizer state), or a model store. It is a URL, or a directory that all processes reach by the same path.").mustBeGiven(),
 	"spec.from.state_hash": means("The hash of the earlier model. If you set it, a model with any other hash is refused. Otherwise fathom fills it in, so that the stored job identifies everything that the result depends on."),
 	"spec.from.lanes":      means("Filled in by releases up to 0.9. It has no effect.").in(0, 256),
-	"spec.from.new_layers": means("Filled in by fathom. It is true if the network has layers that the earlier model lacks; the network then trains with the full default learning rate instead of the reduced one of a warm start."),
-	"spec.from.zero_rows":  means("Filled in by fathom. It is true if new embedding rows start at zero instead of `embedding_init`, which is the case unless the job has embedding dimensions that the earlier model lacks."),
+	"spec.from.new_layers": means("Allows a [change of the job](incremental-training.md#changing-the-job-between-days) after which layers begin again with random weights. fathom then sets it to whether the network has untrained weights, which get a higher learning rate."),
+	"spec.from.zero_rows":  means("Filled in by fathom. It is true if new embedding rows start at zero instead of `embedding_init`, which is the case unless they would get no gradient there, as with embedding dimensions that the earlier model lacks."),
 	"spec.from.schedule":   means("Whether the warm-up and the learning rate schedule start over (`restart`) or resume at the step count of the earlier model (`continue`). `continue` needs a checkpoint, and a schedule that has not yet fallen to 0.").of(ScheduleRestart, ScheduleContinue).byDefault("`restart`"),
 
 	"spec.cluster":                means("The size of the cluster. These settings do not affect the trained model."),

@@ -43,12 +43,19 @@ const (
 	compared = "compared"
 
 	otherTarget  = "the model will learn another target than it has so far"
-	otherNetwork = "the network computes something else, and layers whose size changes start from random weights, so scores are off until it has been retrained"
+	otherNetwork = "the network computes something else, so scores are off until it has been retrained"
+	otherScores  = "this network cannot ignore it at first, so scores are off until it has been retrained"
+	otherName    = "embeddings are stored under the field's name, so all its values are new to the model; to keep them, keep the name and set column"
+	otherRows    = "what was learned about them is lost (the mapping depends on share, on spec.embedding, and for hashed fields on the fields before them)"
+	otherWidth   = "only the dimensions that both models have are kept"
 	otherValues  = "its embeddings were trained for the old encoding, so scores are off until they have been retrained"
 	otherNumbers = "its weights are kept, and fit only if the network gets the same numbers as before"
 	notLearned   = "the model has not learned it yet"
 	forgotten    = "the model loses what it has learned from it"
 )
+
+// unlearning lists the effects that a day's records seldom mend.
+var unlearning = []string{otherNetwork, otherScores, otherName, otherRows, otherWidth, otherValues, forgotten}
 
 // settings has every setting, by itself or by a section above it. The entry with the longest path counts as a whole. A test
 // fails for a new setting until it is listed here, and others compare the entries with the code and the reference.
@@ -251,7 +258,7 @@ var settings = map[string]setting{
 	"spec.from.records":       {writer: byFathom},
 	"spec.from.lanes":         {writer: byFathom},
 	"spec.from.model":         {digest: neverCounts},
-	"spec.from.new_layers":    {writer: byFathom},
+	"spec.from.new_layers":    {writer: byEither},
 	"spec.from.replaces":      {writer: byFathom, digest: neverCounts},
 	"spec.from.replaces_hash": {writer: byFathom},
 	"spec.from.search_rows":   {writer: byFathom},

@@ -169,6 +169,8 @@ type Data struct {
 	Shown []string `json:"-"`
 	// Removed are unused fields that are read only to tell the split of a record. See Job.ForScoring.
 	Removed []Field `json:"-"`
+	// DrawnBy has the fields that tell the split of a record, if these data have those of another model. See Data.ReadAs.
+	DrawnBy []Field `json:"-"`
 }
 
 // Share is the one of Of consecutive and equal shares that has the Number, counted from 0. The zero value is the whole.

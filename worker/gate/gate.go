@@ -91,6 +91,8 @@ type examination struct {
 	checks
 	// current is the model that the job continued from, and trained its own. Either may be nil.
 	current, trained *model
+	// converged says that the new model has passed checkDivergence.
+	converged bool
 	// shared are the tasks, and their classes, that both predict.
 	shared []job.Task
 	// history has the recent files, including those of this job that have passed.
@@ -183,7 +185,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	}
 	// An update that is no worse than the current model is the better choice, even on a day on which both lose to a constant.
 	scores := c.ByOwnScores()
-	if scores != nil && (c.Job.Spec.From == nil || e.verdict.Models == nil) {
+	if scores != nil && (c.Job.Spec.From == nil || e.verdict.Models == nil && !e.converged) {
 		e.verdict.Failures = append(e.verdict.Failures, scores.Failures...)
 	}
 	e.verdict.Passed = len(e.verdict.Failures) == 0

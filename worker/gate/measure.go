@@ -201,10 +201,7 @@ func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split s
 		return sample, nil
 	}
 	d.Shown = unread(featureColumns(was), d) // these must be there: a column that the job has given up is not an empty one
-	if d.Holdout.Random() {
-		d.Identity.Columns = d.IdentityColumns() // today's columns draw the holdout
-	}
-	if d.Fields, d.Dense = was.Fields, was.Dense; was.Retrieval() != nil || d.Retrieval() != nil { // such a task names fields
+	if d = d.ReadAs(was); was.Retrieval() != nil || d.Retrieval() != nil { // such a task names fields
 		d.Tasks, d.Label, d.PositiveLabel = was.Tasks, was.Label, was.PositiveLabel
 	}
 	if len(d.Catalog) == 0 {

@@ -146,15 +146,23 @@ func (e *examination) compareModels(ctx context.Context) error {
 		if err := e.compareHeldOut(ctx, d, split); err != nil || e.verdict.Models != nil {
 			return err
 		}
-		why = "the held-out records are too few, or the current model's fields give others"
+		why = "the held-out records are too few, or the current model cannot read them"
 	}
+	return e.checkDivergence(ctx, why)
+}
+
+// checkDivergence fails a model that is behind the current one even on the records that it has just trained on. A lead there
+// proves nothing, so it does not enter the verdict.
+func (e *examination) checkDivergence(ctx context.Context, why string) error {
+	d, failures := e.Job.Spec.Data, len(e.verdict.Failures)
 	if err := e.compareOn(ctx, e.trained, asTest(d, d.Train...), "test", "train"); err != nil {
 		return err
 	}
 	if e.verdict.Models == nil {
 		e.note(unfit)
-	} else {
-		e.note("%s, so the models are compared on training records, which cannot reveal overfitting", why)
+	} else if len(e.verdict.Failures) == failures {
+		e.verdict.Models, e.converged = nil, true
+		e.note("%s, so the new model is checked only for divergence, and not for overfitting", why)
 	}
 	return nil
 }

@@ -16,6 +16,8 @@ type Fresh struct {
 	Why      string `json:"why,omitempty"`
 	// Corrects says that it is the first to read a Revision.
 	Corrects bool `json:"corrects,omitempty"`
+	// Edit is the digest of the follower's job, if the link's model cannot continue under that job. The retrained model then has no rival.
+	Edit string `json:"edit,omitempty"`
 }
 
 // Pending reports whether the training is still to be done. f may be nil.

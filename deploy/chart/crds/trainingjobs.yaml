@@ -1498,10 +1498,9 @@ spec:
                       reach by the same path.'
                     type: string
                   new_layers:
-                    description: Filled in by fathom. It is true if the network has
-                      layers that the earlier model lacks; the network then trains
-                      with the full default learning rate instead of the reduced one
-                      of a warm start.
+                    description: Allows a change of the job after which layers begin
+                      again with random weights. fathom then sets it to whether the
+                      network has untrained weights, which get a higher learning rate.
                     type: boolean
                   records:
                     description: How many records the earlier models have trained
@@ -1563,8 +1562,8 @@ spec:
                   zero_rows:
                     description: Filled in by fathom. It is true if new embedding
                       rows start at zero instead of `embedding_init`, which is the
-                      case unless the job has embedding dimensions that the earlier
-                      model lacks.
+                      case unless they would get no gradient there, as with embedding
+                      dimensions that the earlier model lacks.
                     type: boolean
                 required:
                 - model

@@ -27,7 +27,7 @@ func (s *Schema) Identify(d job.Data) error {
 	id, columns, read := Identity{By: d.IdentifiedBy(), Folds: d.HasStatistics() && !s.Scoring}, d.IdentityColumns(), map[string]bool{}
 	for _, f := range d.IdentityFields() {
 		read[f.Column] = true
-		if at := slices.IndexFunc(s.Fields, func(of Field) bool { return of.Name == f.Name && !of.Unread }); at >= 0 {
+		if at := slices.IndexFunc(s.Fields, func(of Field) bool { return of.Name == f.Name && !of.Unread }); at >= 0 && d.DrawnBy == nil {
 			id.Fields = append(id.Fields, at)
 			continue
 		}
