@@ -96,7 +96,7 @@ func (c *confinement) check(j *job.Job, r *proto.SubmitRequest) error {
 		return errors.New("this cluster lists no places for the jobs of submitters: ask its operator to start the coordinator with --allow-data")
 	}
 	d := j.Spec.Data
-	for _, name := range slices.Concat(d.Train, d.Valid, d.Test, d.Catalog) {
+	for _, name := range d.Files() {
 		at, _, err := bucket.Locate(d.Root, name)
 		if err == nil {
 			err = (&bucket.Allowlist{Read: c.Data}).Check(at, false)

@@ -45,7 +45,8 @@ func (l *leader) settled(r *run, train *proto.SplitInfo, data *proto.DataReport,
 	}
 	var fits []job.Fit
 	for _, f := range data.GetFits() {
-		fits = append(fits, job.Fit{Field: f.GetField(), Edges: f.GetEdges(), Mean: f.GetMean(), Deviation: f.GetDeviation(), Shares: f.GetShares(), Identity: f.GetIdentity(), Events: f.GetEvents()})
+		fits = append(fits, job.Fit{Field: f.GetField(), Edges: f.GetEdges(), Mean: f.GetMean(), Deviation: f.GetDeviation(), Shares: f.GetShares(),
+			Identity: f.GetIdentity(), Events: f.GetEvents(), SideTables: f.GetSideTables()})
 	}
 	if full.Spec.Data = full.Spec.Data.WithFits(fits); full.Spec.Data.NeedsFit() {
 		return nil, nil, errors.New("the workers have not fitted the transforms of the fields: they must run the coordinator's version of fathom")

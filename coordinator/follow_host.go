@@ -117,8 +117,8 @@ func (e *entry) exported() *follower.Job {
 // runs are the folders of a job's checkpoints.
 func (e *entry) runs() []string {
 	all := e.ownRuns()
-	if j, err := job.FromJSON(e.spec); err == nil && j.Spec.Data.Events != nil { // a job that cannot be read has written nothing
-		all = append(all, j.EventsFolder())
+	if j, err := job.FromJSON(e.spec); err == nil && j.DataFolder() != "" { // a job that cannot be read has written nothing
+		all = append(all, j.DataFolder())
 	}
 	for _, c := range e.position.status.GetCheckpoints() { // of the run that it has resumed, too
 		_, name := checkpoint.Split(c.GetLocation(), 2)

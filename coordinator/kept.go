@@ -138,10 +138,10 @@ func (l *leader) spare(e *entry, j *job.Job, kept string) (left []*proto.Checkpo
 	defer l.mu.Unlock()
 	s := e.position.status
 	if kept == keptNothing {
-		// Jobs of one name may share the records of an event log, and one that has resumed shares checkpoints.
+		// Jobs of one name may share their data folder, and one that has resumed shares checkpoints.
 		spare = e.ownRuns()
-		if j.Spec.Data.Events != nil {
-			spare = append(spare, j.EventsFolder())
+		if j.DataFolder() != "" {
+			spare = append(spare, j.DataFolder())
 		}
 		for _, other := range l.entries {
 			if other != e && (other.name == e.name || other.position.status.GetRestoredFrom() != "") && other.position.Kept != keptNothing {

@@ -10,11 +10,12 @@
 package proto
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -4966,9 +4967,10 @@ type FieldFit struct {
 	Edges         []float32              `protobuf:"fixed32,2,rep,packed,name=edges,proto3" json:"edges,omitempty"`
 	Mean          float32                `protobuf:"fixed32,3,opt,name=mean,proto3" json:"mean,omitempty"`
 	Deviation     float32                `protobuf:"fixed32,4,opt,name=deviation,proto3" json:"deviation,omitempty"`
-	Shares        []float32              `protobuf:"fixed32,5,rep,packed,name=shares,proto3" json:"shares,omitempty"` // of the classes of a task
-	Identity      string                 `protobuf:"bytes,6,opt,name=identity,proto3" json:"identity,omitempty"`      // in the fit without a field: what tells the records apart
-	Events        string                 `protobuf:"bytes,7,opt,name=events,proto3" json:"events,omitempty"`          // likewise: the digest of the records of an event log
+	Shares        []float32              `protobuf:"fixed32,5,rep,packed,name=shares,proto3" json:"shares,omitempty"`                  // of the classes of a task
+	Identity      string                 `protobuf:"bytes,6,opt,name=identity,proto3" json:"identity,omitempty"`                       // in the fit without a field: what tells the records apart
+	Events        string                 `protobuf:"bytes,7,opt,name=events,proto3" json:"events,omitempty"`                           // likewise: the digest of the records of an event log
+	SideTables    []string               `protobuf:"bytes,8,rep,name=side_tables,json=sideTables,proto3" json:"side_tables,omitempty"` // likewise: the digest of each side table
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5050,6 +5052,13 @@ func (x *FieldFit) GetEvents() string {
 		return x.Events
 	}
 	return ""
+}
+
+func (x *FieldFit) GetSideTables() []string {
+	if x != nil {
+		return x.SideTables
+	}
+	return nil
 }
 
 // FieldVectors are the vectors that a field of the job begins with.
@@ -6954,7 +6963,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\fdelay_window\x18\x0e \x01(\fR\vdelayWindow\x12\x1e\n" +
 	"\n" +
 	"difference\x18\x1e \x01(\tR\n" +
-	"difference\"\xb4\x01\n" +
+	"difference\"\xd5\x01\n" +
 	"\bFieldFit\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x14\n" +
 	"\x05edges\x18\x02 \x03(\x02R\x05edges\x12\x12\n" +
@@ -6962,7 +6971,9 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\tdeviation\x18\x04 \x01(\x02R\tdeviation\x12\x16\n" +
 	"\x06shares\x18\x05 \x03(\x02R\x06shares\x12\x1a\n" +
 	"\bidentity\x18\x06 \x01(\tR\bidentity\x12\x16\n" +
-	"\x06events\x18\a \x01(\tR\x06events\"R\n" +
+	"\x06events\x18\a \x01(\tR\x06events\x12\x1f\n" +
+	"\vside_tables\x18\b \x03(\tR\n" +
+	"sideTables\"R\n" +
 	"\fFieldVectors\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x14\n" +
 	"\x05width\x18\x02 \x01(\rR\x05width\x12\x16\n" +

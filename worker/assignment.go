@@ -195,6 +195,7 @@ func (s *assignment) inspect(ctx context.Context, spec *job.Job) error {
 	a.reportData(nil) // only workers without a report get a share of the fingerprints
 	r := describe(s.data.Set, spec)
 	r.Difference = s.data.difference
+	s.data.describeSideTables(r)
 	if s.data.events != nil {
 		s.data.describeEvents(r, spec.Spec.Data)
 	} else if err := s.describeFingerprints(ctx, r, spec); err != nil {

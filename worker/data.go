@@ -50,8 +50,11 @@ func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, err
 	if limit := a.cfg.CacheBytesMax; limit > 0 {
 		d.CacheBytes = min(d.CacheBytes, limit)
 	}
-	d, err := dataset.WithHoldoutBound(ctx, d)
+	d, err := trained.KeepSideTables(ctx, *j, d)
 	if err != nil {
+		return nil, err
+	}
+	if d, err = dataset.WithHoldoutBound(ctx, d); err != nil {
 		return nil, err
 	}
 	var pass *dataset.Pass
@@ -111,6 +114,17 @@ func (o *openData) describeTimes(ctx context.Context, r *proto.DataReport, j *jo
 		return nil
 	}
 	return err
+}
+
+// describeSideTables adds the digests of the side tables, by which the job finds their copies from then on.
+func (o *openData) describeSideTables(r *proto.DataReport) {
+	fit := new(proto.FieldFit)
+	for _, t := range o.settings.SideTables {
+		fit.SideTables = append(fit.SideTables, t.Digest)
+	}
+	if len(fit.SideTables) > 0 {
+		r.Fits = append(r.Fits, fit)
+	}
 }
 
 func (o *openData) close() error {

@@ -34,7 +34,7 @@ func newInit(a *app.App) *cobra.Command {
 		Short: "Write a job file for your data",
 		Long: `Write a job file for your data.
 
-DATA are files, folders or URLs that hold one table, as CSV, TSV, JSON Lines, libsvm,
+DATA are files, folders or URLs that hold a table, as CSV, TSV, JSON Lines, libsvm,
 libffm, Parquet or Arrow, or as a Delta Lake or Iceberg table (docs/lakehouse.md).
 
 fathom samples the records and writes a job that is ready to train. A comment explains
@@ -42,6 +42,9 @@ each guess: the label, the type of every column, the columns that are left out, 
 which records are held out. If the label is not clear, fathom lists the candidates and
 asks for --label. A label with many different numbers makes a regression, and one with
 more than two texts a multiclass task.
+
+Tables among DATA that have other columns, such as the users and the items, are joined
+to the records by their keys (docs/side-tables.md).
 
 A log of users and items without a label makes a recommender (docs/recommender.md).
 --events, --catalog and --column ask for one in any case. A label then says which

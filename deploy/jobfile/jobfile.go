@@ -51,7 +51,7 @@ func Resolve(path string, text []byte, sets []string) (*job.Job, job.Given, erro
 // CheckLocations refuses URLs that no worker can open, before they are stored anywhere:
 // they may have secrets.
 func CheckLocations(d *job.Data) error {
-	for _, name := range slices.Concat([]string{"."}, d.Train, d.Valid, d.Test, d.Catalog) {
+	for _, name := range append(d.Files(), ".") {
 		if _, _, err := bucket.Locate(d.Root, name); err != nil {
 			return fault.Input(fmt.Errorf("spec.data: %w", err))
 		}

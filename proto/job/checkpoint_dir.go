@@ -9,6 +9,8 @@ func (j *Job) LacksCheckpointDir() (setting, otherwise string) {
 		return "", ""
 	case spec.Data.Events != nil:
 		return "spec.data.events", "; the workers write the records beside the checkpoints"
+	case len(spec.Data.SideTables) > 0:
+		return "spec.data.side_tables", "; the workers copy the tables beside the checkpoints"
 	case spec.Train.RestoreBest:
 		return "spec.train.restore_best", "; or set restore_best: false to end with the last model"
 	case len(j.FinalSplits()) > 0:

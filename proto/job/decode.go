@@ -161,7 +161,7 @@ func memberNamed(t reflect.Type, name string) (member, bool) {
 var fileLists = []string{"spec.data.train", "spec.data.valid", "spec.data.test", "spec.data.catalog"}
 
 func (d *decoder) decodeSlice(n *yaml.Node, v reflect.Value, path string) {
-	if n.Kind == yaml.ScalarNode && n.ShortTag() == "!!str" && slices.Contains(fileLists, path) {
+	if n.Kind == yaml.ScalarNode && n.ShortTag() == "!!str" && (slices.Contains(fileLists, path) || strings.HasSuffix(path, "].files")) {
 		n = &yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{n}}
 	}
 	if n.Kind != yaml.SequenceNode {

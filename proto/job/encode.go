@@ -33,6 +33,7 @@ func FromJSON(b []byte) (*Job, error) {
 	if err := j.Validate(); err != nil {
 		return nil, err
 	}
+	j.Spec.Data.Copies = j.CopiesIn(j.Spec.Checkpoint.Dir)
 	return &j, nil
 }
 

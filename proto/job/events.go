@@ -97,10 +97,7 @@ func IsBlend(weights []float32) bool {
 	return slices.Contains([]int{CartWeights, TrendWeights, BlendWeights}, len(weights))
 }
 
-// EventsFolder is where the folder of the checkpoints has the records and the counts.
-func (j *Job) EventsFolder() string { return j.Metadata.Name + "-" + j.Spec.Data.Events.Digest }
-
-// Records returns the data as the trainer reads them, from the files at root. For an event log, that is its EventsFolder.
+// Records returns the data as the trainer reads them, from the files at root. For an event log, that is its DataFolder.
 // The newest events are then the test split, unless there are no others.
 func (d Data) Records(root string) Data {
 	e := d.Events

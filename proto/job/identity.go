@@ -87,6 +87,7 @@ func (d Data) ReadAs(other Data) Data {
 	if d.Holdout.Random() {
 		d.Identity.Columns, d.DrawnBy = d.IdentityColumns(), d.IdentityFields()
 	}
+	d = d.withTablesOf(other)
 	d.Fields, d.Dense = other.Fields, other.Dense
 	return d
 }

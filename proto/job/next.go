@@ -23,7 +23,7 @@ const (
 // Input is what the next job gets. Whatever is empty stays as the earlier job has it.
 type Input struct {
 	Name string
-	// Data has the files. Only its Train, Valid, Test, Catalog, Label and PositiveLabel are read.
+	// Data has the files. Only its Train, Valid, Test, Catalog, SideTables, Label and PositiveLabel are read.
 	Data Data
 	// Unlearned are the files of an event log that an update stores without training on them.
 	Unlearned []string

@@ -59,7 +59,7 @@ const (
 // rules has one entry for every field of the job, by pattern; a test compares
 // it with the types. Ranges of the model, the optimizers and the initial
 // distribution are checked by their own packages.
-var rules = merge(jobRules, dataRules, identityRules, transformRules, rankingRules, taskRules, denseRules, historyRules, retrievalRules, eventRules, finalRules, updatesRules, settlingRules, delayRules, shiftRules, blockRules(), embeddingRules, sketchRules, trainRules, searchRules, gateRules, budgetRules, resourceRules,
+var rules = merge(jobRules, dataRules, identityRules, transformRules, rankingRules, taskRules, denseRules, historyRules, retrievalRules, sideTableRules, eventRules, finalRules, updatesRules, settlingRules, delayRules, shiftRules, blockRules(), embeddingRules, sketchRules, trainRules, searchRules, gateRules, budgetRules, resourceRules,
 	optimizerRules("spec.train.optimizer"), optimizerRules("spec.train.dense_optimizer"))
 
 func merge(parts ...map[string]rule) map[string]rule {

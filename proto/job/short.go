@@ -15,7 +15,7 @@ import (
 // leaving out the format or the features. Complete treats both alike.
 
 // proposedSettings are those that a proposal takes in and may spell otherwise. A label can become a task, and a folder three splits.
-var proposedSettings = []string{"root", "train", "valid", "test", "catalog", "label", "positive_label"}
+var proposedSettings = []string{"root", "train", "valid", "test", "catalog", "side_tables", "label", "positive_label"}
 
 // IsShort reports whether a job file is a short job.
 func IsShort(text []byte) bool {

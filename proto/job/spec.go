@@ -81,6 +81,10 @@ type Data struct {
 	Test  []string `json:"test,omitempty"`
 	// Catalog lists the files with the items of a retrieval task.
 	Catalog []string `json:"catalog,omitempty"`
+	// SideTables are joined to the records.
+	SideTables []SideTable `json:"side_tables,omitempty"`
+	// Copies is where the side tables with a digest are read instead of their files, unless it is zero. It is no setting.
+	Copies Copies `json:"-"`
 	// Events makes the training files an event log.
 	Events *Events `json:"events,omitempty"`
 	// OfLog says that the files are the Records of an event log. It is no setting.

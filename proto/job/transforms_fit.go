@@ -17,6 +17,8 @@ type Fit struct {
 	Identity string `json:",omitempty"`
 	// Events is Events.Digest, likewise.
 	Events string `json:",omitempty"`
+	// SideTables has the digest of each side table, likewise.
+	SideTables []string `json:",omitempty"`
 }
 
 // NeedsFit reports whether the field's transform still lacks its edges, or its mean and deviation.
@@ -26,7 +28,7 @@ func (f Field) NeedsFit() bool {
 
 // NeedsFit reports whether any field, task or dense input does, or the identity of the records.
 func (d Data) NeedsFit() bool {
-	return d.ChoosesIdentity() && d.Identity.Chosen == "" || d.Events != nil && d.Events.Digest == "" ||
+	return d.ChoosesIdentity() && d.Identity.Chosen == "" || d.Events != nil && d.Events.Digest == "" || d.SideTablesOpen() ||
 		slices.ContainsFunc(d.Fields, Field.NeedsFit) || slices.ContainsFunc(d.moments(), func(m moments) bool { return *m.deviation == 0 })
 }
 
@@ -53,6 +55,7 @@ func (d Data) moments() (all []moments) {
 // apart returns a copy whose fields, tasks and dense inputs may be changed.
 func (d Data) apart() Data {
 	d.Fields, d.Tasks, d.Dense = slices.Clone(d.Fields), slices.Clone(d.Tasks), slices.Clone(d.Dense)
+	d.SideTables = slices.Clone(d.SideTables)
 	if d.Events != nil {
 		d.Events = new(*d.Events)
 	}
@@ -65,6 +68,9 @@ func (d Data) WithFits(fits []Fit) Data {
 	for _, fit := range fits {
 		if d.Events != nil {
 			setDefault(&d.Events.Digest, fit.Events)
+		}
+		for i := range min(len(fit.SideTables), len(d.SideTables)) {
+			setDefault(&d.SideTables[i].Digest, fit.SideTables[i])
 		}
 		if fit.Identity != "" {
 			d.Identity.Chosen = fit.Identity

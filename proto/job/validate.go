@@ -31,6 +31,7 @@ func (j *Job) Validate() error {
 	c.tasks(j)
 	c.sequences(j)
 	c.retrieval(j)
+	c.sideTables(&j.Spec.Data)
 	c.events(j)
 	c.train(&j.Spec.Train)
 	c.scale(&j.Spec.Train)

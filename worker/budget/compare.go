@@ -46,7 +46,7 @@ func (b Baseline) Compare(ctx context.Context, location, root, dir string, resul
 				if err != nil {
 					return err
 				}
-				if records, _, err = samplesOf(winner.Job, m.data.Root).records(ctx, judgedRecords, split); err != nil {
+				if records, _, err = samplesOf(winner.Job, dataPlace{m.data.Root, m.data.Copies}).records(ctx, judgedRecords, split); err != nil {
 					return err
 				}
 				other, err := probe.ScoreOf(ctx, winner.Job, winner.Artifact, winner.Dense, records.Pieces)

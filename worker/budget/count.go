@@ -21,7 +21,7 @@ import (
 
 // counted counts the values in the training data of a model that has no frequencies. It writes the model and the frequencies
 // as artifacts below scratch. A shared table becomes one for each field, if the data tell the field of every row.
-func counted(ctx context.Context, model, root, scratch string, final bool) (fullDir, frequenciesDir string, err error) {
+func counted(ctx context.Context, model string, place dataPlace, scratch string, final bool) (fullDir, frequenciesDir string, err error) {
 	fullDir, frequenciesDir = filepath.Join(scratch, "full"), filepath.Join(scratch, "frequencies")
 	return fullDir, frequenciesDir, withModel(ctx, model, func(m *probe.Model) error {
 		apart := *m.Job
@@ -34,7 +34,7 @@ func counted(ctx context.Context, model, root, scratch string, final bool) (full
 		if err != nil {
 			return err
 		}
-		data := m.Job.Spec.Data.Records(root)
+		data := place.dataOf(m.Job)
 		for _, split := range trainedSplits(m.Job, final) {
 			if err := c.addSplit(ctx, data, split); err != nil {
 				return fmt.Errorf("count the values in the model's training data (--root says where they are): %w", err)

@@ -57,12 +57,26 @@ func newFull(of *probe.Model) (m *full, err error) {
 	return m, err
 }
 
-// rootOf says where the data of a checkpoint's job are. root may be empty.
-func rootOf(learned *job.Job, location, root string) string {
+// dataPlace says where the data of a model are, because the job in its artifact does not.
+type dataPlace struct {
+	root   string
+	copies job.Copies
+}
+
+// dataOf returns the job's data as the trainer has read them.
+func (p dataPlace) dataOf(j *job.Job) job.Data {
+	d := j.Spec.Data.Records(p.root)
+	d.Copies = p.copies
+	return d
+}
+
+// placeOf says where the data of a checkpoint's job are. root may be empty.
+func placeOf(learned *job.Job, location, root string) dataPlace {
 	if learned.Spec.Data.Events != nil {
-		root = trained.EventsBeside(learned, location)
+		root = trained.DataBeside(learned, location)
 	}
-	return cmp.Or(root, learned.Spec.Data.Root)
+	dir, _ := checkpoint.Split(location, 2) // the checkpoints may have moved
+	return dataPlace{cmp.Or(root, learned.Spec.Data.Root), learned.CopiesIn(dir)}
 }
 
 // openFull opens the model of a checkpoint with all its rows. root is where its data are, unless it is empty.
@@ -72,7 +86,7 @@ func openFull(ctx context.Context, location, root string) (m *full, err error) {
 		if err != nil {
 			return err
 		}
-		root = rootOf(learned, location, root)
+		place := placeOf(learned, location, root)
 		return trained.InScratch(func(dir string) (err error) {
 			counted := learned.Spec.Budget.Any() // by the servers
 			err = together(func() error {
@@ -88,9 +102,9 @@ func openFull(ctx context.Context, location, root string) (m *full, err error) {
 				return err
 			}
 			if counted {
-				m, err = openCounted(ctx, dir, dir+"-frequencies", root)
+				m, err = openCounted(ctx, dir, dir+"-frequencies", place)
 			} else {
-				m, err = openUncounted(ctx, dir, root, from.Measured != "")
+				m, err = openUncounted(ctx, dir, place, from.Measured != "")
 			}
 			return err
 		})
@@ -99,8 +113,8 @@ func openFull(ctx context.Context, location, root string) (m *full, err error) {
 }
 
 // openCounted opens a model and its frequencies. Their files may then be deleted.
-func openCounted(ctx context.Context, dir, frequencies, root string) (*full, error) {
-	m, err := openArtifact(ctx, dir, root)
+func openCounted(ctx context.Context, dir, frequencies string, place dataPlace) (*full, error) {
+	m, err := openArtifact(ctx, dir, place)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +133,7 @@ func (m *full) openFrequencies(ctx context.Context, dir string) error {
 }
 
 // openArtifact opens a model that this process has written, without its frequencies.
-func openArtifact(ctx context.Context, dir, root string) (*full, error) {
+func openArtifact(ctx context.Context, dir string, place dataPlace) (*full, error) {
 	a, err := artifact.OpenLazily(ctx, dir)
 	if err != nil {
 		return nil, err
@@ -137,7 +151,7 @@ func openArtifact(ctx context.Context, dir, root string) (*full, error) {
 	if err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
-	m.samples = samplesOf(j, root)
+	m.samples = samplesOf(j, place)
 	return m, nil
 }
 

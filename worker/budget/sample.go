@@ -30,7 +30,7 @@ import (
 type sampler struct {
 	checkpointRanges
 	store frontier.Store
-	root  string
+	place dataPlace
 	// final says that it is the model after a final stage.
 	final bool
 	head  artifact.Head
@@ -56,7 +56,7 @@ func newSampler(ctx context.Context, location, root string, store frontier.Store
 		if err != nil {
 			return err
 		}
-		s.root = rootOf(learned, location, root)
+		s.place = placeOf(learned, location, root)
 		if s.head, err = artifact.FromCheckpoint(b, from).Head(ctx); err != nil {
 			return err
 		}
@@ -90,7 +90,7 @@ func (s *sampler) withoutRows(ctx context.Context, dense map[uint16][]float32) (
 		if _, err := trained.FromSource(ctx, s.manifest, dir, s.about, tensorSource{s.head, s.about.Tensors, dense}); err != nil {
 			return err
 		}
-		if m, err = openArtifact(ctx, dir, s.root); err == nil {
+		if m, err = openArtifact(ctx, dir, s.place); err == nil {
 			m.data.CacheBytes = min(m.data.CacheBytes, sampleCacheBytes)
 		}
 		return err

@@ -21,8 +21,8 @@ type samples struct {
 	seen []string
 }
 
-func samplesOf(j *job.Job, root string) *samples {
-	s := &samples{data: j.Spec.Data.Records(root)}
+func samplesOf(j *job.Job, place dataPlace) *samples {
+	s := &samples{data: place.dataOf(j)}
 	if j.Spec.Data.Events != nil { // the validation split stands for the newest events
 		s.seen = []string{"test"}
 	}

@@ -28,13 +28,14 @@ func Shrink(ctx context.Context, location, dir string, o Options) (written *arti
 			return fault.Input(errors.New("a budget needs the records of the event log, which lie beside the checkpoints: name the working directory or the model store"))
 		}
 		c := candidatesOf(func(ctx context.Context) (*full, *full, error) {
-			m, err := openUncounted(ctx, from.Artifact, cmp.Or(o.Root, trained.DataRoot(ctx, from.Artifact)), true)
+			place := dataPlace{cmp.Or(o.Root, trained.DataRoot(ctx, from.Artifact)), m.Job.Spec.Data.Copies}
+			m, err := openUncounted(ctx, from.Artifact, place, true)
 			if err == nil {
 				m.hideSeen(m.Job)
 			}
 			return m, nil, err
 		})
-		c.store.Hash = m.Artifact.Manifest.StateHash
+		c.store.Hash, c.attached = m.Artifact.Manifest.StateHash, m.Artifact.Manifest.About
 		if written, err = c.export(ctx, m.Job, dir, o); err == nil && written == nil {
 			written, err = m.Artifact.Copy(ctx, dir)
 		}
@@ -45,11 +46,11 @@ func Shrink(ctx context.Context, location, dir string, o Options) (written *arti
 
 // openUncounted opens an artifact, with the frequencies of its training data. With final, those include the records of its
 // final stage if its job has one.
-func openUncounted(ctx context.Context, model, root string, final bool) (m *full, err error) {
+func openUncounted(ctx context.Context, model string, place dataPlace, final bool) (m *full, err error) {
 	err = trained.InScratch(func(scratch string) error {
-		dir, frequencies, err := counted(ctx, model, root, scratch, final)
+		dir, frequencies, err := counted(ctx, model, place, scratch, final)
 		if err == nil {
-			m, err = openCounted(ctx, dir, frequencies, root)
+			m, err = openCounted(ctx, dir, frequencies, place)
 		}
 		return err
 	})

@@ -13,7 +13,6 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
-	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
@@ -29,16 +28,12 @@ type Items = block.Items
 // Catalog is the table of the items that can be recommended, in memory. It is safe for concurrent use.
 type Catalog struct {
 	Items
-	// Columns names those that were read. The first has the ids.
-	Columns []string
+	source.Grid
 
 	data    job.Data
 	values  *request.Values
 	reading catalogReading
 	ids     IDs
-	// text has all cells, row by row, and starts says where each begins. The garbage collector need not scan these.
-	text   []byte
-	starts []int
 }
 
 // CatalogPiece is how many items make one batch.
@@ -90,14 +85,14 @@ func (c *Catalog) Again(ctx context.Context, d job.Data) (_ *Catalog, err error)
 
 // SharesCells reports whether another catalog has this one's memory, through Again, and the same Keys and Amounts.
 func (c *Catalog) SharesCells(other *Catalog) bool {
-	if &c.starts[0] != &other.starts[0] || c.Len() != other.Len() || c.data.DateOrder != other.data.DateOrder {
+	if !c.SameMemory(&other.Grid) || c.data.DateOrder != other.data.DateOrder {
 		return false
 	}
 	return !slices.ContainsFunc(c.Columns, func(name string) bool { return c.values.Separator(name) != other.values.Separator(name) })
 }
 
 func readCatalog(ctx context.Context, d job.Data, all, pieces bool) (*Catalog, error) {
-	c := &Catalog{starts: []int{0}, ids: IDsOf(d), reading: readingOf(d)}
+	c := &Catalog{ids: IDsOf(d), reading: readingOf(d)}
 	err := c.read(ctx, d, all)
 	if err == nil {
 		c.values, err = request.NewValues(d)
@@ -141,12 +136,10 @@ func (c *Catalog) read(ctx context.Context, d job.Data, all bool) (err error) {
 			return err
 		}
 		for _, cell := range row {
-			c.text = append(doubled(c.text, len(cell)), cell...)
-			c.starts = append(doubled(c.starts, 1), len(c.text))
+			c.Append(cell)
 		}
 	}
-	c.text = slices.Clone(c.text) // without the spare room
-	c.starts = slices.Clone(c.starts)
+	c.Trim()
 	return nil
 }
 
@@ -175,14 +168,6 @@ func fitCatalog(ctx context.Context, d job.Data) (job.Data, error) {
 		return other, nil
 	}
 	return d, nil // reading it says what is wrong
-}
-
-// doubled makes room for more elements. Left to append, a large slice would be copied five times over.
-func doubled[T any](s []T, more int) []T {
-	if len(s)+more <= cap(s) {
-		return s
-	}
-	return append(make([]T, 0, 2*len(s)+more), s...)
 }
 
 // Batch encodes some items.
@@ -267,31 +252,14 @@ func (c *Catalog) encode(pieces bool) error {
 // With returns a copy of what ListCatalog has read, with more items that have only an id.
 func (c *Catalog) With(ids []string) (*Catalog, error) {
 	more := *c
-	more.text, more.starts = slices.Clip(c.text), slices.Clip(c.starts)
 	for _, id := range ids {
-		more.text = append(more.text, id...)
-		for range c.Columns {
-			more.starts = append(more.starts, len(more.text))
+		more.Append(id)
+		for range c.Columns[1:] {
+			more.Append("")
 		}
 	}
+	more.Trim()
 	return &more, more.encode(false)
-}
-
-// Len is the number of items.
-func (c *Catalog) Len() int { return (len(c.starts) - 1) / len(c.Columns) }
-
-// Column returns the place of a column, or -1.
-func (c *Catalog) Column(name string) int {
-	if i, err := schema.FindColumn(c.Columns, name); err == nil {
-		return i
-	}
-	return -1
-}
-
-// Cell returns an item's value as Texts does.
-func (c *Catalog) Cell(item, column int) string {
-	at := item*len(c.Columns) + column
-	return cells.UnsafeString(c.text[c.starts[at]:c.starts[at+1]])
 }
 
 // WithPoint is Cell, but gives a number with a decimal comma a point. An id stays as it is.

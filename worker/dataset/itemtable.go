@@ -3,11 +3,9 @@ package dataset
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
@@ -27,7 +25,7 @@ type ItemTable struct {
 
 // ReadItemTable reads the catalog of a job, with all columns or only those of the tower. Its numbers get decimal points.
 func ReadItemTable(ctx context.Context, d job.Data, all bool) (*ItemTable, error) {
-	c := &Catalog{starts: []int{0}}
+	c := new(Catalog)
 	if err := c.read(ctx, d, all); err != nil {
 		return nil, fmt.Errorf("the catalog: %w", err)
 	}
@@ -66,18 +64,6 @@ func (t *ItemTable) CheckIDs(ids IDs) error {
 	return nil
 }
 
-func isPlainList(cell string) bool {
-	if !strings.HasPrefix(cell, "[") {
-		return false
-	}
-	var values []any
-	return json.Unmarshal([]byte(cell), &values) == nil && !slices.ContainsFunc(values, func(v any) bool {
-		_, object := v.(map[string]any)
-		_, list := v.([]any)
-		return object || list
-	})
-}
-
 // Write writes a Parquet file with the columns of the table, and more that have lists. fill calls add with each record.
 func (t *ItemTable) Write(to io.Writer, more []string, fill func(add func(row []string, lists ...[]string) error) error) error {
 	return t.WriteFormat(func(s *arrow.Schema) RecordWriter { return parquet.NewWriter(to, s, more...) }, more, fill)
@@ -88,7 +74,7 @@ func (t *ItemTable) WriteFormat(open func(*arrow.Schema) RecordWriter, more []st
 	var fields []arrow.Field
 	for c, name := range slices.Concat(t.Columns, more) {
 		f := arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
-		if c >= len(t.Columns) || c > 0 && slices.ContainsFunc(t.Rows, func(row []string) bool { return c < len(row) && isPlainList(row[c]) }) {
+		if c >= len(t.Columns) || c > 0 && slices.ContainsFunc(t.Rows, func(row []string) bool { return c < len(row) && source.IsPlainList(row[c]) }) {
 			f.Type = arrow.ListOf(f.Type)
 		}
 		fields = append(fields, f)

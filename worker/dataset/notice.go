@@ -65,7 +65,10 @@ func (s *Set) Notices() []Notice {
 		if t.Kind == fault.OddLeak {
 			out = append(out, s.leakNotices(&t)...)
 		}
-		if t.Kind == fault.OddLeak || t.Kind == fault.OddEcho {
+		if t.Kind == fault.OddUnlisted {
+			out = append(out, s.unlistedNotice(&t))
+		}
+		if slices.Contains([]fault.Oddity{fault.OddLeak, fault.OddEcho, fault.OddUnlisted, fault.OddListed}, t.Kind) {
 			continue
 		}
 		if t.Kind.OfFile() {
@@ -159,6 +162,12 @@ func (f *findings) take(e *encode.Encoder, r *cells.Records) {
 	}
 	f.Hints.take(e, r)
 	f.sightings = append(f.sightings, e.Sightings...)
+	for _, m := range r.Matches {
+		f.merge([]fault.Tally{{Kind: fault.OddListed, Field: m.Table, Count: int64(m.Listed)}})
+		if len(m.Unlisted) > 0 {
+			f.merge([]fault.Tally{{Kind: fault.OddUnlisted, Field: m.Table, First: r.At(m.Unlisted[0], -1), Count: int64(len(m.Unlisted))}})
+		}
+	}
 	for _, o := range e.Events {
 		i := slices.IndexFunc(f.Tallies, func(t fault.Tally) bool { return t.Kind == o.Kind && t.Field == o.Field })
 		if i < 0 {

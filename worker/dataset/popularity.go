@@ -25,7 +25,7 @@ func (s *Set) readItems(ctx context.Context, d job.Data) error {
 	if err != nil {
 		return err
 	}
-	sum := xxh3.HashString128(s.digest + string(c.text)).Bytes() // it decides when training stops
+	sum := xxh3.HashString128(s.digest + c.Text()).Bytes() // it decides when training stops
 	s.items, s.digest = new(c.Items), hex.EncodeToString(sum[:])
 	if s.splits["train"] == nil {
 		return nil

@@ -150,8 +150,8 @@ func (m *Model) copyCheckpoints(ctx context.Context, to string) error {
 		return nil
 	}
 	var folders []string
-	if m.Job.Spec.Data.Events != nil {
-		folders = append(folders, m.Job.EventsFolder())
+	if m.Job.DataFolder() != "" {
+		folders = append(folders, m.Job.DataFolder())
 	}
 	if m.Measured != "" {
 		_, measured := checkpoint.Split(m.Measured, 2)

@@ -230,7 +230,7 @@ func runsOf(ctx context.Context, b checkpoint.Bucket, location string) (runs []s
 	return append(runs, path.Dir(final))
 }
 
-// deleteRun deletes the checkpoints of a run in a store, and the records of its event log unless a later job has the same.
+// deleteRun deletes the checkpoints of a run in a store, and its job.DataFolder unless a later job has the same.
 func deleteRun(ctx context.Context, b checkpoint.Bucket, run string) error {
 	all, err := checkpoint.List(ctx, b)
 	if err != nil {
@@ -241,9 +241,9 @@ func deleteRun(ctx context.Context, b checkpoint.Bucket, run string) error {
 	last := map[string]string{} // the run that has used a folder last
 	pinned := map[string]bool{} // the folders that a pinned checkpoint needs
 	for _, e := range all {
-		if j, err := job.FromJSON(e.Manifest.Spec); err == nil && j.Spec.Data.Events != nil { // what cannot be read stays
-			last[j.EventsFolder()] = e.Manifest.Job + "-" + e.Manifest.Run
-			pinned[j.EventsFolder()] = pinned[j.EventsFolder()] || e.Pinned
+		if j, err := job.FromJSON(e.Manifest.Spec); err == nil && j.DataFolder() != "" { // what cannot be read stays
+			last[j.DataFolder()] = e.Manifest.Job + "-" + e.Manifest.Run
+			pinned[j.DataFolder()] = pinned[j.DataFolder()] || e.Pinned
 		}
 	}
 	for folder, user := range last {

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -30,7 +31,7 @@ type Model struct {
 // Options are the optional settings of Open.
 type Options struct {
 	// Catalog names the files, globs, folders or URLs with the items that a two-tower model recommends. The model of an
-	// event log has its own, which this replaces.
+	// event log has its own, which this replaces. For a model with side tables, each element is a newer version of one of those.
 	Catalog []string
 	// TableCache is a directory on a local disk. If it is set, the embedding tables are mapped from files there, so they need not
 	// fit into memory. Open builds the missing files, and reports that to slog's default logger. Processes may share the directory.
@@ -49,7 +50,7 @@ func Open(ctx context.Context, location string, options *Options) (*Model, error
 		return nil, err
 	}
 	if err = ctx.Err(); err == nil && len(options.Catalog) > 0 {
-		err = e.ReplaceCatalog(ctx, options.Catalog, engine.CatalogText{})
+		err = replaceTables(ctx, e, options.Catalog)
 	}
 	if err != nil {
 		return nil, errors.Join(err, e.Close())
@@ -83,7 +84,8 @@ const batchRecords = 256
 // Predict returns, for each record, one prediction for each of the Outputs. A model without tasks has one, the
 // probability of label 1. If any record cannot be scored, there are no predictions.
 //
-// For the model of an event log, a record needs only the log's columns of the user and the item.
+// For the model of an event log, a record needs only the log's columns of the user and the item. The columns of a side table
+// come from the row of the record's key, unless the record has a value in them.
 func (m *Model) Predict(ctx context.Context, records []Record) ([][]float32, error) {
 	r, err := m.begin(ctx)
 	if err != nil {
@@ -217,7 +219,19 @@ func (m *Model) ReloadCatalog(ctx context.Context) error {
 	defer r.Close() // read only
 	m.reloading.Lock()
 	defer m.reloading.Unlock()
-	return r.Model().ReplaceCatalog(ctx, m.catalog, engine.CatalogText{})
+	return replaceTables(ctx, r.Model(), m.catalog)
+}
+
+// replaceTables gives a model the files of Options.Catalog.
+func replaceTables(ctx context.Context, m *engine.Model, files []string) error {
+	if len(m.Data.SideTables) == 0 {
+		return m.ReplaceCatalog(ctx, files, engine.CatalogText{})
+	}
+	unused, err := m.ReplaceSideTables(ctx, files)
+	if len(unused) > 0 {
+		return dataset.NoSideTable(unused[0])
+	}
+	return err
 }
 
 // items returns those that find chooses from the catalog.

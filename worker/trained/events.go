@@ -10,19 +10,24 @@ import (
 	"github.com/fathom-train/fathom/worker/internal/recommend/events"
 )
 
-// EventsBeside returns where the records and counts of a job's event log are, given one of its checkpoints.
-func EventsBeside(j *job.Job, location string) string {
+// DataBeside returns where a job's DataFolder is, given one of its checkpoints.
+func DataBeside(j *job.Job, location string) string {
 	dir, _ := checkpoint.Split(location, 2)
-	return checkpoint.Join(dir, j.EventsFolder())
+	return checkpoint.Join(dir, j.DataFolder())
 }
 
-// Attach adds the catalog, the counts and the histories to the model of an event log. location is that of its checkpoint, or empty.
-func Attach(ctx context.Context, about *artifact.About, j *job.Job, location string) error {
-	if j.Spec.Data.Events == nil {
+// Attach adds the side tables to a model, or the catalog, the counts and the histories of an event log. location is that of its
+// checkpoint, or empty.
+func Attach(ctx context.Context, about *artifact.About, j *job.Job, location string) (err error) {
+	if j.DataFolder() == "" {
 		return nil
 	}
-	if about.AttachedAt = events.Location(j, ""); location != "" { // the checkpoints may have moved
-		about.AttachedAt = EventsBeside(j, location)
+	if about.AttachedAt = checkpoint.Join(j.Spec.Checkpoint.Dir, j.DataFolder()); location != "" { // the checkpoints may have moved
+		about.AttachedAt = DataBeside(j, location)
+	}
+	if j.Spec.Data.Events == nil {
+		about.Attached, err = sideTableFiles(ctx, j.Spec.Data, about.AttachedAt)
+		return err
 	}
 	f, err := events.OpenFolder(ctx, about.AttachedAt)
 	if err == nil {
@@ -54,7 +59,7 @@ func EarlierEvents(ctx context.Context, from *job.From) (f *events.Folder, err e
 		}
 		j, err := job.FromJSON(source.Spec)
 		if err == nil {
-			f, err = events.OpenFolder(ctx, EventsBeside(j, location))
+			f, err = events.OpenFolder(ctx, DataBeside(j, location))
 		}
 		return err
 	})

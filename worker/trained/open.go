@@ -119,6 +119,9 @@ func JobOf(model *artifact.Artifact) (*job.Job, error) {
 		return nil, err
 	}
 	j.Spec.Data = j.Spec.Data.WithForms(checkpoint.FormsOf(model.Manifest.Fields)).WithNeeded(checkpoint.NeverMissing(model.Manifest.Fields))
+	if len(j.Spec.Data.SideTables) > 0 {
+		j.Spec.Data.Copies = job.Copies{Location: model.Manifest.AttachedAt}
+	}
 	if model.Manifest.Compact() {
 		j = j.ForScoring()
 	}

@@ -22,6 +22,7 @@ type Few struct {
 	checks  []dataset.NumberCheck
 	outputs []string
 	records request.Records
+	tables  []*request.Lookup
 }
 
 // Scored has the predictions of some records, one list for each output.
@@ -32,7 +33,7 @@ type Scored struct {
 }
 
 // NewFew prepares a model or an ensemble.
-func NewFew(models *trained.Models) (f *Few, err error) {
+func NewFew(ctx context.Context, models *trained.Models) (f *Few, err error) {
 	first := models.Members[0]
 	data := first.Job.Spec.Data
 	if data.Retrieval() != nil || !job.FormatNamed(data.Format).Columns || slices.ContainsFunc(data.Fields, func(f job.Field) bool { return f.Sequence != "" }) {
@@ -41,6 +42,12 @@ func NewFew(models *trained.Models) (f *Few, err error) {
 	f = &Few{outputs: first.Job.Head().Columns(), checks: dataset.NumberChecks(data, first.Manifest.MissingShares())}
 	if f.values, err = request.NewValues(data); err != nil {
 		return nil, err
+	}
+	if f.tables, err = dataset.Lookups(ctx, data); err != nil {
+		return nil, err
+	}
+	for _, table := range f.tables {
+		f.values = f.values.WithExtra([]string{table.Key})
 	}
 	if f.scorer, err = models.Scorer(); err != nil {
 		return nil, err
@@ -74,13 +81,11 @@ func (f *Few) Score(ctx context.Context, columns map[string][]any, n int) *Score
 	return s
 }
 
-// read reports whether the model's columns are all there, with nothing unusual in them.
+// read reports whether the model's columns are all there or in side tables, with nothing unusual in them.
 func (f *Few) read(columns map[string][]any, n int) bool {
 	f.values.Reset()
+	f.values.LookUp(f.tables...)
 	for c, name := range f.values.Columns() {
-		if len(columns[name]) != n {
-			return false
-		}
 		for _, x := range columns[name] {
 			value, ok := plainValue(x)
 			if !ok || f.values.Add(c, value) != nil || f.values.Unusual() {
@@ -88,7 +93,13 @@ func (f *Few) read(columns map[string][]any, n int) bool {
 			}
 		}
 	}
-	return true
+	for c := range f.values.Columns() {
+		if count := f.values.Count(c); count != n && (count > 0 || !f.values.LooksUp(c)) {
+			return false
+		}
+	}
+	unlisted, _, err := f.values.Complete(n)
+	return unlisted == 0 && err == nil
 }
 
 // plainValue returns a value as a typed column of a file has it.

@@ -14,6 +14,18 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/preview"
 )
 
+// takeCatalog makes the side table of an event log's items its catalog. The towers can read no other table.
+func (d *Draft) takeCatalog() error {
+	for _, t := range d.data.SideTables {
+		if t.JoinedOn() != d.data.Events.Item || len(d.data.Catalog) > 0 {
+			return fmt.Errorf("the data are an event log, whose model reads no side table but that of the items: leave out %s, or name a label with --label", t.Files[0])
+		}
+		d.data.Catalog = t.Files
+	}
+	d.data.SideTables = nil
+	return nil
+}
+
 // catalogColumns reads those of the catalog as the job will. id is the one with the ids of the items, or nil. logged has those of the log.
 func (d *Draft) catalogColumns(ctx context.Context, logged *column) (columns []*column, id *column, err error) {
 	data, err := preview.Recognise(ctx, job.Data{Rules: d.data.Rules, Root: d.data.Root, Train: d.data.Catalog, Encoding: d.data.Encoding})
@@ -28,10 +40,8 @@ func (d *Draft) catalogColumns(ctx context.Context, logged *column) (columns []*
 		return nil, nil, fault.Input(fmt.Errorf("%w; correct or remove such lines, because a catalog cannot skip any", t.Broken))
 	}
 	columns = withoutAdded(columnsOf(t, data.Format), t)
-	id = cmp.Or(columnNamed(columns, d.data.Events.Item), columnNamed(columns, "id"), idOf(columns, itemWords))
-	if data.Header != nil && !*data.Header {
-		id = slices.MaxFunc(columns, func(a, b *column) int { return a.valuesShared(logged) - b.valuesShared(logged) })
-		d.remarks = append(d.remarks, fmt.Sprintf("the catalog has no header, so its columns are named by their numbers; column %s has the ids", id.name))
+	if id, err = d.catalogID(ctx, keyedTable{data, columns}, logged); err != nil {
+		return nil, nil, err
 	}
 	shared := job.FormatNamed(d.data.Format).Delimiter != ""
 	if data.Decimal = d.data.Decimal; !shared { // only a job that reads text has the setting
@@ -44,14 +54,25 @@ func (d *Draft) catalogColumns(ctx context.Context, logged *column) (columns []*
 	return columns, id, nil
 }
 
-// valuesShared counts the different values that two columns have in common.
-func (c *column) valuesShared(other *column) (n int) {
-	for value := range c.counts {
-		if other.counts[value] > 0 {
-			n++
-		}
+// catalogID returns the catalog's column with the ids of the items, or nil. Names decide only where the values do not.
+func (d *Draft) catalogID(ctx context.Context, catalog keyedTable, logged *column) (*column, error) {
+	if id := columnNamed(catalog.columns, logged.name); id != nil && (catalog.data.Header == nil || *catalog.data.Header) {
+		return id, nil
 	}
-	return n
+	found, err := catalog.findKey(ctx, []*column{logged}, true)
+	if err != nil || len(found) == 0 {
+		return cmp.Or(columnNamed(catalog.columns, "id"), idOf(catalog.columns, itemWords)), err
+	}
+	var keys []*column
+	for _, m := range found {
+		keys = append(keys, m.key)
+	}
+	best := found[0]
+	if named := cmp.Or(idOf(keys, itemWords), columnNamed(keys, "id")); named != nil {
+		best = found[slices.Index(keys, named)]
+	}
+	d.tell("the catalog: %s", best.describe())
+	return best.key, nil
 }
 
 // checkCatalog reads all of the catalog as the job will, so that a job is not written only to fail.

@@ -30,6 +30,7 @@ type column struct {
 	odd          []string
 	json         bool     // of JSON Lines, whose lists and objects are texts here
 	records      int64    // about how many the files have
+	joined       bool     // it comes from a side table
 	time         bool     // by --type
 	unusable     string   // why no field can read it
 	restates     bool     // it has a label in other words

@@ -88,6 +88,7 @@ func columnsOf(t *preview.Table, format string) []*column {
 	each(len(columns), func(i int) {
 		columns[i] = newColumn(t.Columns[i], t.Stored[i], texts[i])
 		columns[i].json, columns[i].records = format == job.FormatJSONL, t.Estimated
+		columns[i].joined = slices.Contains(t.Joined, t.Columns[i])
 	})
 	return columns
 }
@@ -186,12 +187,15 @@ func (d *Draft) used() int {
 // findLabel sets the label, and remarks on the records and files that lack it.
 func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err error) {
 	if o.Label == "" {
-		columns = slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return o.Types[c.name] != "" || d.hasRole(c) || c.isIndex() })
+		columns = slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return o.Types[c.name] != "" || d.hasRole(c) || c.isIndex() || c.joined })
 	}
 	for _, name := range append([]string{o.Label}, o.MoreLabels...) {
 		l, err := findLabel(columns, name, o.Positive, o.Types[name], d.data.Group != "")
 		if err != nil {
 			return err
+		}
+		if l.joined {
+			return fmt.Errorf("the label %q is in a side table, which gives only features: join that table to the records beforehand", l.name)
 		}
 		d.labels, o.Positive = append(d.labels, l), ""
 	}
@@ -331,7 +335,7 @@ func (d *Draft) validationColumns(t *preview.Table) []*column {
 func (d *Draft) clockOf(columns, later []*column, o Options) (*column, error) {
 	name, named := o.Columns["time"]
 	if !named {
-		skip := func(c *column) bool { return d.isLabel(c) || c.name == d.data.Weight }
+		skip := func(c *column) bool { return d.isLabel(c) || c.name == d.data.Weight || c.joined }
 		found, remark := findClock(columns, later, skip)
 		if found == nil && remark == "" {
 			found = dayClock(columns, skip)

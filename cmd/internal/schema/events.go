@@ -167,7 +167,7 @@ func proposeEvents(ctx context.Context, t *preview.Table, o Options) (_ *Draft, 
 	if !o.Events && (tabular || o.Label+o.Positive != "" || !hasIDs) {
 		return nil, false, nil
 	}
-	columns := withoutAdded(columnsOf(t, o.Data.Format), t)
+	columns := slices.DeleteFunc(withoutAdded(columnsOf(t, o.Data.Format), t), func(c *column) bool { return c.joined })
 	d := &Draft{data: o.Data, taken: map[string]bool{}}
 	findDecimal(columns, &d.data)
 	d.findDates(columns)
@@ -187,6 +187,9 @@ func proposeEvents(ctx context.Context, t *preview.Table, o Options) (_ *Draft, 
 
 // completeEvents decides all else about a log whose user, item and time are known.
 func (d *Draft) completeEvents(ctx context.Context, t *preview.Table, columns []*column, o Options) error {
+	if err := d.takeCatalog(); err != nil {
+		return fault.Input(err)
+	}
 	if err := d.findAction(columns, o); err != nil {
 		return fault.Input(err)
 	}

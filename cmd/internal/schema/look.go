@@ -25,6 +25,10 @@ func Look(ctx context.Context, o Options) (_ *Draft, err error) {
 		defer debug.SetGCPercent(debug.SetGCPercent(250))
 		defer runtime.KeepAlive(ballast())
 	}
+	joins, err := joinSideTables(ctx, &o)
+	if err != nil {
+		return nil, err
+	}
 	if o.Data, err = preview.Recognise(ctx, o.Data); err != nil {
 		return nil, err
 	}
@@ -34,7 +38,7 @@ func Look(ctx context.Context, o Options) (_ *Draft, err error) {
 	}
 	made, err := look(ctx, o)
 	if err == nil {
-		made.remarks = append(made.remarks, remarks...)
+		made.remarks = slices.Concat(joins, made.remarks, remarks)
 	}
 	return made, err
 }
@@ -115,7 +119,7 @@ func ballast() (pieces [][]byte) {
 
 // WriteIn makes the draft find its files, whose names start at the current directory, from a job file in dir.
 func (d *Draft) WriteIn(dir string) error {
-	if !slices.ContainsFunc(slices.Concat(d.data.Train, d.data.Valid, d.data.Test, d.data.Catalog), func(f string) bool { return !filepath.IsAbs(f) && !bucket.IsURL(f) }) {
+	if !slices.ContainsFunc(d.data.Files(), func(f string) bool { return !filepath.IsAbs(f) && !bucket.IsURL(f) }) {
 		return nil
 	}
 	here, err := os.Getwd()

@@ -87,7 +87,7 @@ func (o *Options) take(flags Options) {
 func optionsOf(given job.Data) Options {
 	o := Options{Label: given.Label, Positive: given.PositiveLabel, Events: given.Events != nil || len(given.Catalog) > 0, Columns: map[string]string{}}
 	o.Data = job.Data{Rules: job.RulesDefault, Train: given.Train, Valid: given.Valid, Test: given.Test, Catalog: given.Catalog,
-		Format: given.Format, Delimiter: given.Delimiter, Header: given.Header, Quotes: given.Quotes, Encoding: given.Encoding,
+		SideTables: given.SideTables, Format: given.Format, Delimiter: given.Delimiter, Header: given.Header, Quotes: given.Quotes, Encoding: given.Encoding,
 		Decimal: given.Decimal, DateOrder: given.DateOrder, Weight: given.Weight, Group: given.Group, Missing: given.Missing}
 	for _, f := range given.Fields {
 		o.listed = append(o.listed, cmp.Or(f.Column, f.Name))

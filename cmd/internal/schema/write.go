@@ -71,6 +71,7 @@ func (d *Draft) writeFiles(w *writer) {
 			w.line(2, s.name+": "+list(s.files))
 		}
 	}
+	d.writeSideTables(w)
 	if h := d.data.Holdout; h != nil {
 		w.line(2, "# Held out "+d.holdout+".")
 		if h.Updates > 0 {

@@ -9,7 +9,7 @@ import (
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
-// checkAbsent decides whether a request may leave out a column for which no catalog or event log has a value. unread has
+// checkAbsent decides whether a request may leave out a column for which no catalog, side table or event log has a value. unread has
 // the request's other names. The error completes "the record has".
 func checkAbsent(r *engine.Request, c int, unread *request.UnreadNames) error {
 	if r.Kind(c) == request.ExtraColumn {

@@ -57,8 +57,6 @@ func (s *share) release() {
 // close returns the exchange to the pool.
 func (x *exchange) close() {
 	x.release()
-	x.reader.catalog = nil // an old catalog must not stay in memory
-	x.inputs.items = nil
 	exchanges.Put(x)
 }
 

@@ -48,7 +48,6 @@ var messages = sync.Pool{New: func() any { return new(message) }}
 const keptBytes = 1 << 20
 
 func (m *message) close() {
-	m.added.items = nil // an old catalog must not stay in memory
 	if cap(m.data) <= keptBytes {
 		messages.Put(m)
 	}
@@ -84,14 +83,14 @@ func (i inference) infer(ctx context.Context, m *message) (encoded, error) {
 		return nil, toStatus(err)
 	}
 	var outputs []model.Output
-	q, err := i.s.score(ctx, string(m.name), string(m.version), func(q *engine.Request, items *completion) (err error) {
+	q, err := i.s.score(ctx, string(m.name), string(m.version), func(q *engine.Request) (err error) {
 		if outputs, err = requested(q.Model().Head, m.outputs); err != nil {
 			return err
 		}
 		if q.Sent() != nil {
 			identify(q, append([]string{string(m.id)}, metadata.ValueFromIncomingContext(ctx, requestHeader)...)...)
 		}
-		return m.addTo(q, items)
+		return m.addTo(q)
 	})
 	if err != nil {
 		return nil, toStatus(err)

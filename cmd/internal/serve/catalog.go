@@ -37,12 +37,14 @@ type readCatalog struct {
 // loadCatalog gives a version the items of some files, which were listed before.
 func (f *followed) loadCatalog(ctx context.Context, v *version, files []discovery.Arrived) error {
 	var err error
-	if last := f.lastRead.Load(); last != nil && len(files) > 0 && slices.Equal(last.files, files) {
+	if f.replaces {
+		_, err = v.model.ReplaceSideTables(ctx, f.catalog)
+	} else if last := f.lastRead.Load(); last != nil && len(files) > 0 && slices.Equal(last.files, files) {
 		err = v.model.ShareCatalog(ctx, last.items, f.catalog, f.text)
 	} else {
 		err = v.model.ReplaceCatalog(ctx, f.catalog, f.text)
 	}
-	if err == nil {
+	if err == nil && !f.replaces {
 		f.lastRead.Store(&readCatalog{files, v.model.CurrentCatalog().Catalog})
 	}
 	if err == nil || !bucket.Passing(err, false) { // bad files are tried again once they have changed
@@ -88,10 +90,10 @@ func (f *followed) updateCatalogs(ctx context.Context, files []discovery.Arrived
 			continue
 		}
 		err := v.catalogError
-		if q.Catalog() != nil && !slices.Equal(files, v.catalogFiles) {
+		if (q.Catalog() != nil || f.replaces) && !slices.Equal(files, v.catalogFiles) {
 			began := time.Now()
 			if err = f.loadCatalog(ctx, v, files); err == nil {
-				f.log.Info("a catalog is loaded", "model", f.name, "version", v.id(), "items", v.model.CurrentCatalog().Len(), "took", time.Since(began).Round(time.Millisecond))
+				f.log.Info("a catalog is loaded", "model", f.name, "version", v.id(), "files", len(files), "took", time.Since(began).Round(time.Millisecond))
 				defer settleHeap()
 			}
 		}

@@ -11,7 +11,26 @@ import (
 	"testing"
 )
 
+// The items come from a catalog, or from a newer version of the model's side table.
 func TestTheCatalogCompletesRecords(t *testing.T) {
+	t.Run("catalog", func(t *testing.T) { checkCompletion(t, clicks(t), "age,sku\n5,1\n", "first column") })
+	t.Run("side table", func(t *testing.T) {
+		trainedOn := filepath.Join(t.TempDir(), "old.csv")
+		if err := os.WriteFile(trainedOn, []byte("age,tags,sku\n9,b,1\n8,a,9\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		plain := clicks(t, "spec.data.side_tables=[{files: ["+trainedOn+"], key: sku}]")
+		_, byID := posted(plain, "/v1/predict", `{"records": [{"user": 17, "sku": 9}, {"user": 17, "sku": 1, "age": null}]}`)
+		if _, whole := posted(plain, "/v1/predict", `{"records": [{"user": 17, "age": 8, "tags": "a"}, {"user": 17, "age": 9, "tags": "b"}]}`); byID != whole {
+			t.Errorf("ids get %s, and whole records %s", byID, whole)
+		}
+		checkCompletion(t, plain, "age,sku\n5,1\n", `add "tags"`)
+		checkCompletion(t, plain, "age,sku,tags\n5,1,a\nold,2,b\n", `the row with the key "2"`)
+	})
+}
+
+// checkCompletion serves the model of a server with a catalog, which is then replaced by a good one and by a bad one.
+func checkCompletion(t *testing.T, plain *Server, bad, refusal string) {
 	file := filepath.Join(t.TempDir(), "items.csv")
 	write := func(text string) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -19,7 +38,6 @@ func TestTheCatalogCompletesRecords(t *testing.T) {
 		}
 	}
 	write("sku,tags,age\n1,a|b,3\n2,b,0.5\n")
-	plain := clicks(t)
 	c := Config{Listen: "127.0.0.1:0", GRPC: "127.0.0.1:0", Catalog: []string{file}, Log: slog.New(slog.DiscardHandler)}
 	c.Models = plain.Models
 	s, err := New(t.Context(), c)
@@ -59,7 +77,7 @@ func TestTheCatalogCompletesRecords(t *testing.T) {
 		t.Errorf("a strict request for an unlisted item gets %s", text)
 	}
 
-	f := s.itemsOf
+	f := s.models["clicks"]
 	update := func(text string) error {
 		write(text)
 		files, err := f.catalogFiles(t.Context())
@@ -71,8 +89,8 @@ func TestTheCatalogCompletesRecords(t *testing.T) {
 	if err := update("sku,age,tags\n2,0.25,b\n1,40,a\n"); err != nil {
 		t.Fatal(err)
 	}
-	if err := update("age,sku\n5,1\n"); err == nil || !strings.Contains(err.Error(), "first column") {
-		t.Errorf("with other ids: %v", err)
+	if err := update(bad); err == nil || !strings.Contains(err.Error(), refusal) {
+		t.Errorf("%q gets %v", bad, err)
 	}
 	same("/v1/predict", ids, `[{"tags": "a", "age": 40}, {"tags": "b", "age": 0.25}]`)
 }

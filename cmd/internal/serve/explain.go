@@ -23,7 +23,7 @@ func (d *reader) explanations(ctx context.Context, q *engine.Request) ([]byte, e
 		against = q.Model().Request() // q keeps the model open
 		defer against.Close()
 		body := slices.Concat([]byte(`{"records":`), d.background, []byte("}"))
-		read := func() error { return new(reader).read(against, nil, bytes.NewBuffer(body), d.tensors) }
+		read := func() error { return new(reader).read(against, bytes.NewBuffer(body), d.tensors) }
 		if err := against.Read(nil, read); err != nil {
 			return nil, fmt.Errorf("the background: %w", err)
 		}

@@ -39,8 +39,10 @@ type followed struct {
 	observer *observer
 	queue    queue
 	// table has the catalog of a server without a retrieval model, in one of its models.
-	table  *itemTable
-	events *intake.Intake // nil: it takes none
+	table *itemTable
+	// replaces says that the files of the catalog are newer versions of the model's side tables.
+	replaces bool
+	events   *intake.Intake // nil: it takes none
 	// removed has the ascending keys of the users whom the store or any version has removed. taking guards it.
 	removed []uint64
 	// lastRead is the newest catalog that a version has loaded, or nil.

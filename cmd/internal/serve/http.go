@@ -62,10 +62,10 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 		fail(w, err)
 		return
 	}
-	q, err := s.score(r.Context(), model, version, func(q *engine.Request, items *completion) error {
+	q, err := s.score(r.Context(), model, version, func(q *engine.Request) error {
 		identify(q, r.Header.Get(requestHeader))
 		x.unread = *bytes.NewBuffer(x.body.Bytes())
-		if err := x.reader.read(q, items, &x.unread, method != ""); err != nil {
+		if err := x.reader.read(q, &x.unread, method != ""); err != nil {
 			return err
 		}
 		return checkMethod(method, q.Model().Head)
@@ -86,7 +86,6 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 	if warning := q.Unfilled.Warning(q.Model()); warning != "" {
 		h.Set(warningHeader, warning)
 	}
-	x.reader.catalog.warn(h)
 	name(h, q.Model())
 	h.Set("Content-Type", "application/json")
 	h.Set("Content-Length", strconv.Itoa(len(x.answer)))

@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
@@ -23,13 +24,16 @@ type itemTable struct {
 	err   error
 }
 
-// openItems chooses the catalog that completes requests for scores. Without a retrieval model, its first column has the ids.
+// openItems chooses the catalog that completes requests for scores. Without a retrieval model, its first column has the ids, unless
+// all models have side tables.
 func (s *Server) openItems(ctx context.Context) error {
 	if len(s.Catalog) == 0 {
 		return nil
 	}
 	if able := s.retrievers(); len(able) > 0 {
 		s.itemsOf = s.models[able[0]]
+	} else if !slices.ContainsFunc(slices.Collect(maps.Values(s.models)), (*followed).lacksSideTables) {
+		return s.replaceSideTables(ctx)
 	} else {
 		f := s.models[slices.Min(slices.Collect(maps.Keys(s.models)))]
 		f.table = new(itemTable)
@@ -50,6 +54,31 @@ func (s *Server) openItems(ctx context.Context) error {
 	}
 	if !used {
 		return fault.Input(fmt.Errorf("--catalog: no model reads any of its columns, which are %s", show.Clip(strings.Join(columns, ", "), 200)))
+	}
+	return nil
+}
+
+func (f *followed) lacksSideTables() bool {
+	return len(f.standing.Load().current.model.Data.SideTables) == 0
+}
+
+// replaceSideTables gives all versions of all models the files of the catalog, each of which must be a side table of some version.
+func (s *Server) replaceSideTables(ctx context.Context) error {
+	unused := slices.Clone(s.Catalog)
+	for _, f := range s.models {
+		f.replaces = true
+		files, _ := f.catalogFiles(ctx) // reading them reports what is wrong
+		for _, v := range f.standing.Load().all() {
+			others, err := v.model.ReplaceSideTables(ctx, f.catalog)
+			if err != nil {
+				return err
+			}
+			v.catalogFiles = files
+			unused = slices.DeleteFunc(unused, func(pattern string) bool { return !slices.Contains(others, pattern) })
+		}
+	}
+	if len(unused) > 0 {
+		return dataset.NoSideTable(unused[0])
 	}
 	return nil
 }

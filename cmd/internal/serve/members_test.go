@@ -81,7 +81,7 @@ func TestUnreadColumnsCostNoAllocations(t *testing.T) {
 	var d reader
 	n := testing.AllocsPerRun(3, func() {
 		q.Reset()
-		if err := d.read(q, nil, bytes.NewBuffer(body), false); err != nil {
+		if err := d.read(q, bytes.NewBuffer(body), false); err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -149,14 +149,14 @@ func (m *message) scan() error {
 }
 
 // addTo adds the inputs to a request.
-func (m *message) addTo(q *engine.Request, items *completion) error {
+func (m *message) addTo(q *engine.Request) error {
 	if m.raws > 0 && m.raws != m.inputs {
 		return errors.New("raw_input_contents has " + strconv.Itoa(m.raws) + " elements for " + strconv.Itoa(m.inputs) + " inputs")
 	}
 	if _, is := m.strict.GetParameterChoice().(*proto.InferParameter_BoolParam); m.strict != nil && !is {
 		return errors.New("the parameter strict: want true or false")
 	}
-	return m.added.read(q, items, m.strict.GetBoolParam(), m.addInputs)
+	return m.added.read(q, m.strict.GetBoolParam(), m.addInputs)
 }
 
 // addInputs is one pass over the inputs.

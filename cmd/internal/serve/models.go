@@ -62,8 +62,9 @@ func (f *followed) status() ModelStatus {
 	if is.revived != "" {
 		s.Warning = strings.TrimPrefix(s.Warning+"; "+is.revived, "; ")
 	}
+	s.CatalogError = *cmp.Or(f.catalogError.Load(), new(string))
 	if c := f.items(); c != nil {
-		s.Items, s.CatalogError = c.Len(), *cmp.Or(f.catalogError.Load(), new(string))
+		s.Items = c.Len()
 	}
 	for _, v := range is.all() {
 		one := VersionStatus{Version: v.id(), Hash: v.model.Hash, From: v.at, Published: v.published.UTC()}

@@ -26,12 +26,11 @@ type reader struct {
 	json         *jsontext.Decoder
 	whole, again source
 	request      *engine.Request
-	catalog      *completion
 	// ofContext says which columns the context has.
 	ofContext []bool
 	// excused says which columns even a strict request may lack.
 	excused []bool
-	// lacking has, by column, the first record that neither has it nor gets it from the catalog, or -1.
+	// lacking has, by column, the first record that does not have it, or -1.
 	lacking []int
 	unread  request.UnreadNames
 	// what and number name the record that is being read. The number is -1 if it is in no list.
@@ -70,7 +69,7 @@ var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.Al
 var errEncoding = errors.New("a text is not valid UTF-8")
 
 // read adds the records of a body to a request.
-func (d *reader) read(r *engine.Request, items *completion, body *bytes.Buffer, tensors bool) error {
+func (d *reader) read(r *engine.Request, body *bytes.Buffer, tensors bool) error {
 	if text := standardJSON(body.Bytes()); len(text) != body.Len() {
 		body = bytes.NewBuffer(text)
 	}
@@ -85,7 +84,6 @@ func (d *reader) read(r *engine.Request, items *completion, body *bytes.Buffer, 
 	for range columns {
 		d.lacking = append(d.lacking, -1)
 	}
-	d.catalog = items
 	d.ofContext = append(d.ofContext[:0], make([]bool, columns)...)
 	d.excused = append(d.excused[:0], make([]bool, columns)...)
 	d.meanings, d.waiting, d.asides = d.meanings[:0], d.waiting[:0], slices.Grow(d.asides[:0], columns)[:columns]
@@ -105,14 +103,14 @@ func (d *reader) read(r *engine.Request, items *completion, body *bytes.Buffer, 
 		return errors.New("the request is not valid JSON: something follows its end")
 	}
 	var foreign error
-	if r.N > 0 && d.unread.Any() && !items.hasIDs() {
+	if r.N > 0 && d.unread.Any() {
 		foreign = foreignRequest(r)
 	}
 	for c := range columns { // before fill, after which every column of ids seems to be there
 		d.excused[c] = d.excused[c] || r.Completes(c)
 	}
 	for c := range columns {
-		if d.ofContext[c] {
+		if d.ofContext[c] || r.Count(c) == 0 && r.LooksUp(c) {
 			continue
 		}
 		if err := d.fill(c, r.N); err != nil {
@@ -300,21 +298,16 @@ func (d *reader) at(err error) error {
 	return fmt.Errorf("%s[%d]: %w", d.what, d.number, err)
 }
 
-// fill adds the catalog's values to a column, or else missing ones, until it has those of n records.
-func (d *reader) fill(c, n int) (err error) {
+// fill adds missing values to a column, until it has those of n records.
+func (d *reader) fill(c, n int) error {
 	has := d.request.Count(c)
 	if has >= n {
 		return nil
 	}
-	whole := false
-	if d.catalog.hasIDs() && d.catalog.has(c) {
-		if whole, err = d.complete(c, n); err != nil {
-			return err
-		}
-	} else if d.lacking[c] < 0 {
+	if d.lacking[c] < 0 {
 		d.lacking[c] = has
 	}
-	if !whole && d.objection == nil && !d.excused[c] && d.request.Kind(c) != request.ExtraColumn && !d.request.Completes(c) {
+	if d.objection == nil && !d.excused[c] && d.request.Kind(c) != request.ExtraColumn && !d.request.Completes(c) {
 		d.objection = fmt.Errorf("record %d has no column %q", has, d.request.Columns()[c])
 	}
 	for d.request.Count(c) < n {
@@ -323,16 +316,6 @@ func (d *reader) fill(c, n int) (err error) {
 		}
 	}
 	return nil
-}
-
-// complete is completion.fill. Records without an id get a missing one first, because a single id would count for all.
-func (d *reader) complete(c, n int) (whole bool, err error) {
-	if id := d.catalog.id; !d.ofContext[id] {
-		if err := d.fill(id, n); err != nil {
-			return false, err
-		}
-	}
-	return d.catalog.fill(c, n)
 }
 
 // value reads the value of a column, which may be a list, or an object of values with weights.

@@ -182,7 +182,7 @@ func (l *listing) versionOf(f *followed, named string) string {
 
 // readUser makes a context the only record of a request.
 func (to *recommendation) readUser(x *exchange, q *engine.Request, context []byte, retriever *engine.Request) error {
-	if err := x.reader.read(q, nil, bytes.NewBuffer(fmt.Appendf(nil, `{"candidates":[],"context":%s}`, context)), false); err != nil {
+	if err := x.reader.read(q, bytes.NewBuffer(fmt.Appendf(nil, `{"candidates":[],"context":%s}`, context)), false); err != nil {
 		return err
 	}
 	missing := to.Missing

@@ -148,9 +148,9 @@ func (s *Server) infer(w http.ResponseWriter, r *http.Request) error {
 	}
 	var in inferRequest
 	var outputs []model.Output
-	q, err := s.score(r.Context(), r.PathValue("model"), r.PathValue("version"), func(q *engine.Request, items *completion) (err error) {
+	q, err := s.score(r.Context(), r.PathValue("model"), r.PathValue("version"), func(q *engine.Request) (err error) {
 		in = inferRequest{}
-		outputs, err = in.decode(x, r.Header, q, items)
+		outputs, err = in.decode(x, r.Header, q)
 		return err
 	})
 	if err != nil {
@@ -161,13 +161,12 @@ func (s *Server) infer(w http.ResponseWriter, r *http.Request) error {
 	if warning := q.Unfilled.Warning(q.Model()); warning != "" {
 		w.Header().Set(warningHeader, warning)
 	}
-	x.inputs.items.warn(w.Header())
 	in.respond(w, r.PathValue("model"), q, outputs)
 	return nil
 }
 
 // decode adds the inputs of a body to a request, and returns the outputs that it asks for.
-func (in *inferRequest) decode(x *exchange, h http.Header, q *engine.Request, items *completion) ([]model.Output, error) {
+func (in *inferRequest) decode(x *exchange, h http.Header, q *engine.Request) ([]model.Output, error) {
 	head, data := x.body.Bytes(), []byte(nil)
 	if text := h.Get(binaryHeader); text != "" {
 		n, err := strconv.Atoi(text)
@@ -188,7 +187,7 @@ func (in *inferRequest) decode(x *exchange, h http.Header, q *engine.Request, it
 	if err != nil {
 		return nil, err
 	}
-	return outputs, x.inputs.read(q, items, in.Parameters.Strict, func() error { return in.addTo(&x.inputs, data) })
+	return outputs, x.inputs.read(q, in.Parameters.Strict, func() error { return in.addTo(&x.inputs, data) })
 }
 
 // addTo is one pass over the inputs. data has the binary ones, concatenated.

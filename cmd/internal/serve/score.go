@@ -11,8 +11,8 @@ import (
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
-// decoder adds the records of a body to a request, and asks the completion for the columns that they lack. It may be called several times.
-type decoder func(*engine.Request, *completion) error
+// decoder adds the records of a body to a request. It may be called several times.
+type decoder func(*engine.Request) error
 
 // score answers a request for scores in any protocol. Unless it fails, the caller closes the result.
 func (s *Server) score(ctx context.Context, model, version string, decode decoder) (*engine.Request, error) {
@@ -73,20 +73,16 @@ func spans(s *engine.Stages, now time.Time) (read, wait, score, write time.Durat
 // reading returns the function that gives a request to a version of a model its records.
 func (s *Server) reading(f *followed, logs bool, decode decoder) func(*engine.Request) error {
 	return func(q *engine.Request) error {
-		items := newCompletion(q, s.itemsOf.items())
-		var kept []int
-		if items != nil {
-			kept = append(kept, items.id)
-		}
-		if s.split.model == f {
-			kept = append(kept, q.Column([]byte(s.split.column)))
-		}
 		if logs {
 			q.Keep()
-		} else if kept != nil {
-			q.KeepOnly(kept)
 		}
-		return q.Read(f.events.Of, func() error { return decode(q, items) })
+		if items := s.itemsOf.items(); items != nil && q.Model().Data.Events == nil { // the model of an event log has the catalog
+			q.LookUp(items.Lookup(q.Model()))
+		}
+		if s.split.model == f {
+			q.KeepAlso(q.Column([]byte(s.split.column)))
+		}
+		return q.Read(f.events.Of, func() error { return decode(q) })
 	}
 }
 

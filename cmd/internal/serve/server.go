@@ -193,7 +193,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		if m.store.pointer != nil {
 			following.Go(func() { m.watchFollower(follow) })
 		}
-		if len(s.Catalog) > 0 && m.items() != nil {
+		if len(s.Catalog) > 0 && m.items() != nil || m.replaces {
 			following.Go(func() { m.followCatalog(follow) })
 		}
 	}

@@ -66,7 +66,6 @@ type elements interface {
 // differently counts only if the column has no such tensor.
 type inputs struct {
 	request *engine.Request
-	items   *completion
 	// exact is set in the first pass over the tensors, and inexact if there is need for a second one.
 	exact, inexact bool
 	given          []bool // by column: it was read in the first pass
@@ -76,9 +75,9 @@ type inputs struct {
 }
 
 // read calls pass, which calls add with each tensor, and then checks the request.
-func (in *inputs) read(r *engine.Request, items *completion, strict bool, pass func() error) error {
+func (in *inputs) read(r *engine.Request, strict bool, pass func() error) error {
 	in.unreadNames.Reset()
-	*in = inputs{request: r, items: items, exact: true, unreadNames: in.unreadNames, given: append(in.given[:0], make([]bool, len(r.Columns()))...)}
+	*in = inputs{request: r, exact: true, unreadNames: in.unreadNames, given: append(in.given[:0], make([]bool, len(r.Columns()))...)}
 	r.N, r.Strict = 1, strict
 	err := pass()
 	if in.exact = false; err == nil && in.inexact {
@@ -94,11 +93,7 @@ func (in *inputs) read(r *engine.Request, items *completion, strict bool, pass f
 	}
 	for c, name := range r.Columns() {
 		given := r.Count(c) > 0 || r.Completes(c)
-		if !given && items.hasIDs() && items.has(c) {
-			if given, err = items.fill(c, r.N); err != nil {
-				return err
-			}
-		} else if !given && r.N > 0 {
+		if !given && r.N > 0 {
 			if err := checkAbsent(r, c, &in.unreadNames); err != nil {
 				return fmt.Errorf("the inputs have %w (in a tensor, NaN and the empty string stand for null)", err)
 			}

@@ -203,7 +203,7 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 	for i := 0; i < len(m.Data.Logged) && f.logs; i++ { // tomorrow's job trains the full model
 		m.Accept([]string{m.Data.Logged[i].Name})
 	}
-	if err = m.Try(ctx); err == nil && len(f.catalog) > 0 && m.Head.Retrieval != nil {
+	if err = m.Try(ctx); err == nil && (len(f.catalog) > 0 && m.Head.Retrieval != nil || f.replaces) {
 		files, _ := f.catalogFiles(ctx) // reading them reports what is wrong
 		err = f.loadCatalog(ctx, v, files)
 	}

@@ -48,7 +48,7 @@ func CheckCatalogs(ctx context.Context, d job.Data) error {
 	ctx, cancel := context.WithTimeout(ctx, outagePause)
 	defer cancel()
 	asked := map[string]bool{}
-	for _, name := range slices.Concat(d.Train, d.Valid, d.Test, d.Catalog) {
+	for _, name := range d.Files() {
 		at, _, err := bucket.Locate(d.Root, name)
 		if err != nil || at.Scheme != bucket.Catalog || asked[at.Bucket] {
 			continue

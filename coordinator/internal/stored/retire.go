@@ -8,7 +8,7 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// Retire is checkpoint.Retire, and also leaves the records of an event log that a pinned checkpoint needs.
+// Retire is checkpoint.Retire, and also leaves the job.DataFolder that a pinned checkpoint needs.
 func Retire(ctx context.Context, b checkpoint.Bucket, folders ...string) error {
 	all, err := checkpoint.List(ctx, b)
 	if err != nil {
@@ -23,9 +23,7 @@ func Retire(ctx context.Context, b checkpoint.Bucket, folders ...string) error {
 		if err != nil {
 			return err
 		}
-		if j.Spec.Data.Events != nil {
-			folders = slices.DeleteFunc(folders, func(folder string) bool { return folder == j.EventsFolder() })
-		}
+		folders = slices.DeleteFunc(folders, func(folder string) bool { return folder == j.DataFolder() })
 	}
 	return checkpoint.Retire(ctx, b, folders...)
 }

@@ -958,6 +958,40 @@ spec:
                     maximum: 1073741824
                     minimum: 1
                     type: integer
+                  side_tables:
+                    description: Tables that are joined to the records, such as the
+                      users and the items. Fields read their columns like those of
+                      the records.
+                    items:
+                      description: One side table.
+                      properties:
+                        column:
+                          description: The records' column with the keys. It may come
+                            from an earlier side table.
+                          type: string
+                        digest:
+                          description: The checksum of the rows and columns that the
+                            model was trained with. It is filled in; leave it out.
+                          type: string
+                        files:
+                          description: The files, globs, folders or URLs of the table,
+                            in any format with named columns.
+                          items:
+                            type: string
+                          type: array
+                        key:
+                          description: The table's column with the keys. No key may
+                            be there twice.
+                          type: string
+                        rename:
+                          description: 'Other names for columns of the table, such
+                            as `{country: item_country}`.'
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                      required:
+                      - key
+                      type: object
+                    type: array
                   synthetic:
                     description: Settings of the `synthetic` format, which generates
                       records that resemble the Criteo data set. Labels are drawn

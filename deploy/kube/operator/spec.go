@@ -77,7 +77,7 @@ func (p *pass) read(text string) (j *request.Job, err error) {
 	}
 	relative := func(location string) bool { return !path.IsAbs(location) && !bucket.IsURL(location) }
 	switch d, dir := given.Spec.Data, given.Spec.Checkpoint.Dir; {
-	case j.Launch.DataClaim == "" && relative(d.Root) && slices.ContainsFunc(slices.Concat(d.Train, d.Valid, d.Test, d.Catalog), relative):
+	case j.Launch.DataClaim == "" && relative(d.Root) && slices.ContainsFunc(d.Files(), relative):
 		return nil, errors.New("spec.data: pods cannot read files beside the job file: set spec.data.root to the URL of a bucket, or name a volume in spec.launch.data_claim")
 	case dir != "" && relative(dir):
 		return nil, errors.New("spec.checkpoint.dir: pods cannot write beside the job file: give the URL of a bucket, or leave it out")

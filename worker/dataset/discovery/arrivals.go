@@ -69,7 +69,7 @@ func TakeSurvey(ctx context.Context, d job.Data) (s Survey, err error) {
 		}
 		for _, f := range found {
 			taken[f.Name] = taken[f.Name] || i < len(others)
-			if taken[f.Name] || f.Size == 0 || slices.Contains(unfinished, path.Ext(f.Name)) {
+			if taken[f.Name] || source.OfSideTable(d, &f, p) || f.Size == 0 || slices.Contains(unfinished, path.Ext(f.Name)) {
 				continue
 			}
 			taken[f.Name] = true

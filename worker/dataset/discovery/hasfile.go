@@ -4,18 +4,17 @@ import (
 	"context"
 	"log/slog"
 	"os"
-	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
-// HasFile reports whether a file or an object is in one of the splits of the data, under any of its names.
+// HasFile reports whether a file or an object is among the files of the data, under any of its names.
 func HasFile(ctx context.Context, d job.Data, location string) bool {
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
-	for _, pattern := range slices.Concat(d.Train, d.Valid, d.Test) {
+	for _, pattern := range d.Files() {
 		// Files that cannot be listed cannot be read either, and their reader reports why.
 		files, _ := source.Find(ctx, in, d, "", []string{pattern})
 		for _, f := range files {

@@ -30,6 +30,11 @@ type fileSetting struct {
 // namedFiles returns all such settings, the training split first.
 func namedFiles(d job.Data) []fileSetting {
 	all := []fileSetting{{schema.SplitNames[0], d.Train}, {schema.SplitNames[1], d.Valid}, {schema.SplitNames[2], d.Test}, {"catalog", d.Catalog}}
+	for i, t := range d.SideTables {
+		if !d.ReadsCopy(i) {
+			all = append(all, fileSetting{source.SideTableSetting(i), t.Files})
+		}
+	}
 	for i, f := range d.Fields {
 		if f.Vectors != nil {
 			all = append(all, fileSetting{source.VectorsSetting(i), []string{f.Vectors.File}})

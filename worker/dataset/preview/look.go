@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/apache/arrow/go/v17/arrow"
+
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -26,6 +28,8 @@ type Table struct {
 	TimeParts []string
 	// Partitions are the columns that folders stand for.
 	Partitions []string
+	// Joined are those of Columns that only a side table has.
+	Joined []string
 	// Rows are some of the records as text, evenly spread over the files; Total is how
 	// many the files have that were looked at.
 	Rows  [][]string
@@ -102,6 +106,12 @@ func LookAt(ctx context.Context, d job.Data, split string, rows int) (*Table, er
 	t.findPartial(looked, d)
 	if err := t.read(ctx, opened, looked, min(rows, max(1, cellsMax/len(t.Columns)))); err != nil || len(t.Rows) == 0 {
 		return nil, cmp.Or(err, t.Broken)
+	}
+	for c, name := range t.Columns {
+		if stored, joined := source.JoinedType(opened.Sources[0], 1+opened.Schema.Fields[c].Col); joined {
+			t.Joined = append(t.Joined, name)
+			t.Stored[c] = cmp.Or[arrow.DataType](stored, arrow.Null).String()
+		}
 	}
 	return t, nil
 }

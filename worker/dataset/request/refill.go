@@ -1,14 +1,32 @@
 package request
 
+import "math"
+
 // Lacks reports whether a record has no value in a kept column. An empty list is a value.
-func (s *Sent) Lacks(column, record int) bool {
-	items, _, shape := s.columns[column].record(record)
+func (s *Sent) Lacks(column, record int) bool { return s.lacks(&s.columns[column], record) }
+
+func (s *Sent) lacks(c *sentColumn, record int) bool {
+	items, _, shape := c.record(record)
 	if shape != sentOne || len(items) == 0 {
 		return shape != sentList && len(items) == 0
 	}
-	x := items[0]
-	emptyText := x.kind == valueText && len(x.text) == 0
-	return x.kind == valueMissing || emptyText
+	switch x := items[0]; x.kind {
+	case valueText:
+		return len(s.schema.Normal.Value(new([]byte), x.text)) == 0
+	case valueFloat:
+		return math.IsNaN(x.float)
+	}
+	return items[0].kind == valueMissing
+}
+
+// lacksAny reports whether some record has no value in a kept column.
+func (s *Sent) lacksAny(column int) bool {
+	for record := range max(1, len(s.columns[column].records)) {
+		if s.Lacks(column, record) {
+			return true
+		}
+	}
+	return false
 }
 
 // Refill reads a kept column again, for n records. supply either adds the value of a record and returns true, or leaves the one that was sent.
@@ -39,6 +57,13 @@ func (v *Values) forget(column int) {
 	for i, in := range v.e.Schema.Dense {
 		if in.Col == column {
 			v.dense[i] = v.dense[i][:0]
+		}
+	}
+	for i := range v.ages {
+		for k, f := range v.ages[i].columns {
+			if f.Col == column {
+				v.ages[i].seconds[k] = v.ages[i].seconds[k][:0]
+			}
 		}
 	}
 }

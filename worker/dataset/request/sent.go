@@ -28,8 +28,8 @@ type Sent struct {
 	columns []sentColumn
 	text    []byte
 	items   int
-	// only has the columns that are kept, and is nil if all are.
-	only []int
+	// only says which columns are kept, and is nil if all are.
+	only []bool
 }
 
 // sentColumn are the values of a column.
@@ -60,14 +60,19 @@ func (v *Values) Keep() {
 	v.sent = &Sent{schema: v.e.Schema, names: v.names, kinds: v.kinds, logged: v.logged, columns: make([]sentColumn, len(v.readers))}
 }
 
-// KeepOnly is Keep for some columns, whose Text is wanted. The result cannot be written to a file.
-func (v *Values) KeepOnly(columns []int) {
-	v.Keep()
-	v.sent.only = columns
+// KeepAlso is Keep for one more column, whose Text is wanted. Without Keep, the result cannot be written to a file. The column may be -1.
+func (v *Values) KeepAlso(column int) {
+	if v.sent == nil {
+		v.Keep()
+		v.sent.only = make([]bool, len(v.readers))
+	}
+	if v.sent.only != nil && column >= 0 {
+		v.sent.only[column] = true
+	}
 }
 
 func (v *Values) keeps(column int) bool {
-	return v.sent != nil && (v.sent.only == nil || slices.Contains(v.sent.only, column))
+	return v.sent != nil && (v.sent.only == nil || v.sent.only[column])
 }
 
 // Text returns a record's value of a kept column as a file would have it, and several values as JSON. A missing one is empty.

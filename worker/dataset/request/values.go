@@ -37,6 +37,7 @@ type Values struct {
 	sent    *Sent // what is kept as it was sent; nil: nothing
 	logged  []job.LoggedColumn
 	unread  error
+	lookups []lookup
 }
 
 // Value is one value of a record as it was sent; the zero value is a missing one.
@@ -115,6 +116,7 @@ func (v *Values) Count(column int) int { return v.records[column] }
 func (v *Values) Reset() {
 	v.sent = nil
 	v.unread = nil
+	v.lookups = nil
 	clear(v.records)
 	v.resetAges()
 	for i := range v.dense {

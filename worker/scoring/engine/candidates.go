@@ -93,9 +93,23 @@ type blendSearch struct {
 	hits       []Hit
 }
 
-// UserColumns lists those that the model reads, and that neither the catalog nor its model supplies.
+// UserColumns lists those that the model reads, and that neither the catalog nor its model supplies. A key stands for the columns
+// of its side table.
 func (m *Model) UserColumns(c *Catalog) []string {
-	return slices.DeleteFunc(m.Data.TowerColumns(false), func(name string) bool { return m.Head.Retrieval == nil && c.describes(name) })
+	columns := m.Data.TowerColumns(false)
+	if m.Head.Retrieval != nil {
+		return columns
+	}
+	var sent []string
+	for _, name := range columns {
+		if keys := m.Sources(name); len(keys) > 0 && !c.describes(name) {
+			name = keys[len(keys)-1]
+		}
+		if !c.describes(name) && !slices.Contains(sent, name) {
+			sent = append(sent, name)
+		}
+	}
+	return sent
 }
 
 // describes reports whether each candidate has its own value of a column.
@@ -160,7 +174,7 @@ func (r *Request) addItems(c *Catalog, hits []Hit) (err error) {
 			err = r.addFindings(to, findings, finding)
 		default:
 			for i := 0; i < len(hits) && err == nil; i++ {
-				err = c.Give(r, to, hits[i].Item, from)
+				err = c.give(r.model, r.Values, to, hits[i].Item, from)
 			}
 		}
 		if err != nil {
@@ -194,10 +208,16 @@ func (r *Request) addFindings(column int, findings [][]float32, k int) error {
 	return nil
 }
 
-// Give adds a cell to a column of a ranker's request. Unless the ranker was trained on decimal commas, a number has a point, as in the log.
-func (c *Catalog) Give(r *Request, to, item, column int) error {
-	if text := c.WithPoint(item, column); r.model.Data.Decimal != "," && text != c.Cell(item, column) {
-		return r.Add(to, request.Text([]byte(text)))
+// give adds a cell to a column of a ranker's request. Unless the ranker was trained on decimal commas, a number has a point, as in the log.
+func (c *Catalog) give(ranker *Model, v *request.Values, to, item, column int) error {
+	if text := c.WithPoint(item, column); ranker.Data.Decimal != "," && text != c.Cell(item, column) {
+		return v.Add(to, request.Text([]byte(text)))
 	}
-	return c.Add(r.Values, to, item, column)
+	return c.Add(v, to, item, column)
+}
+
+// Lookup lets the records of a model have only the ids of their items.
+func (c *Catalog) Lookup(of *Model) *request.Lookup {
+	add := func(v *request.Values, to, item, column int) error { return c.give(of, v, to, item, column) }
+	return &request.Lookup{Key: c.Columns[0], Columns: slices.Clone(c.Columns), Place: c.Place, Add: add}
 }

@@ -28,8 +28,6 @@ type eventLog struct {
 	ids    dataset.IDs
 	// from is the hash of the model that this one updates, or empty.
 	from string
-	// sources has the result of Model.Sources.
-	sources map[string][]string
 	// towerEvents is how many of a history the user's tower gets.
 	towerEvents int
 	free        func() error

@@ -19,6 +19,9 @@ func (r *Request) Explainer(background *Request) (*Explainer, error) {
 		if background.N < 1 || background.N > network.BackgroundMax {
 			return nil, fmt.Errorf("the background has %d records: give from 1 to %d", background.N, network.BackgroundMax)
 		}
+		if err := background.complete(); err != nil {
+			return nil, fmt.Errorf("the background: %w", err)
+		}
 		if background.Take(&background.records, background.N); background.records.Fault != nil {
 			return nil, fmt.Errorf("the background: %w", background.records.Fault)
 		}

@@ -25,29 +25,30 @@ func (m *Model) acceptIDs() {
 		}
 		return []string{name}
 	}
-	m.log.sources = map[string][]string{}
 	for _, column := range m.Data.TowerColumns(false) {
-		m.log.sources[column] = unread(e.User)
+		m.sources[column] = unread(e.User)
 	}
 	id := m.Data.Fields[m.Data.ItemID()].Column
 	for _, column := range m.Data.TowerColumns(true) {
-		m.log.sources[column] = append([]string{id}, unread(e.Item)...)
+		m.sources[column] = append([]string{id}, unread(e.Item)...)
 	}
-	m.log.sources[id] = unread(e.Item)
+	m.sources[id] = unread(e.Item)
 }
 
-// Sources names the columns of ids from which Read can fill in a column.
-func (m *Model) Sources(column string) []string { return m.log.sources[column] }
+// Sources names the columns of ids from which the model can fill in a column.
+func (m *Model) Sources(column string) []string { return m.sources[column] }
 
-// Completes reports whether the request has the ids from which Read fills in a column.
+// Completes reports whether the request has the ids from which a column is filled in.
 func (r *Request) Completes(column int) bool {
-	return slices.ContainsFunc(r.model.Sources(r.Columns()[column]), func(id string) bool { return r.Count(r.Column([]byte(id))) > 0 })
+	return r.LooksUp(column) || slices.ContainsFunc(r.model.Sources(r.Columns()[column]), func(id string) bool { return r.Count(r.Column([]byte(id))) > 0 })
 }
 
 // Unfilled counts the records whose ids the model could not make use of.
 type Unfilled struct {
 	// Users have neither a history nor an id that has one. Items are not in the catalog, and lack some of its columns.
 	Users, Items int64
+	// Key is the column of the ids that a side table lacks, if Items counts such ids.
+	Key string
 }
 
 // Warning is empty if there are none.
@@ -57,7 +58,9 @@ func (u Unfilled) Warning(m *Model) string {
 		const warning = "%s of the records are scored as those of new users, because they have no %s, and no id in column %q that the model knows"
 		all = append(all, fmt.Sprintf(warning, show.Grouped(u.Users), job.HistoryItems, m.Data.Events.User))
 	}
-	if u.Items > 0 {
+	if u.Items > 0 && u.Key != "" {
+		all = append(all, fmt.Sprintf("a side table lacks the %s of %s of the records, so its columns are missing there", u.Key, show.Grouped(u.Items)))
+	} else if u.Items > 0 {
 		all = append(all, fmt.Sprintf("the catalog lacks the item of %s of the records, so their other columns are missing", show.Grouped(u.Items)))
 	}
 	return strings.Join(all, "; ")
@@ -74,7 +77,7 @@ func (r *Request) Read(live func(user string) []Event, add func() error) error {
 		return err
 	}
 	if r.Sent().Bytes() > request.SentBytesMax {
-		return errors.New("the request has too many values: send fewer records, or the users' ids instead of their histories")
+		return request.ErrTooManyValues
 	}
 	users := r.idsOf(job.HistoryItems)
 	if err := r.fillItems(); err != nil {
@@ -103,38 +106,48 @@ func (r *Request) idsOf(column string) []string {
 
 // fillItems gives the records the catalog's values of their items.
 func (r *Request) fillItems() error {
-	unlisted := map[int]bool{}
-	for _, name := range r.model.Data.TowerColumns(true) {
-		to, from := r.Column([]byte(name)), r.catalog.Column(name)
-		ids := r.idsOf(name)
+	name := r.catalog.Columns[0]
+	id, ids := r.Column([]byte(name)), r.idsOf(name)
+	if cmp.Or(ids...) != "" { // the records have the id under the log's name for it
 		for record := range ids {
-			if !r.Sent().Lacks(to, record) {
+			if !r.Sent().Lacks(id, record) {
 				ids[record] = ""
 			}
 		}
-		if cmp.Or(ids...) == "" {
-			continue
-		}
 		r.filled = true
-		err := r.Refill(to, r.N, func(record int) (bool, error) {
+		err := r.Refill(id, r.N, func(record int) (bool, error) {
 			if ids[record] == "" {
 				return false, nil
 			}
-			if from == 0 { // the id itself, under the log's name for it
-				return true, r.Add(to, request.Text([]byte(ids[record])))
-			}
-			item, listed := r.catalog.Place(ids[record])
-			if !listed {
-				unlisted[record] = true
-				return false, nil
-			}
-			return true, r.catalog.Give(r, to, item, from)
+			return true, r.Add(id, request.Text([]byte(ids[record])))
 		})
 		if err != nil {
 			return err
 		}
 	}
-	r.Unfilled.Items = int64(len(unlisted))
+	items, read := r.catalog.Lookup(r.model), r.model.Data.TowerColumns(true)
+	for c, name := range items.Columns {
+		if !slices.Contains(read, name) {
+			items.Columns[c] = ""
+		}
+	}
+	r.LookUp(items)
+	return r.complete()
+}
+
+// complete fills in the columns that the records' keys stand for.
+func (r *Request) complete() error {
+	unlisted, key, err := r.Complete(r.N)
+	if unlisted == 0 {
+		return err
+	}
+	r.Unfilled.Items = int64(unlisted)
+	if slices.ContainsFunc(r.sideTables, func(table *request.Lookup) bool { return table.Key == key }) {
+		r.Unfilled.Key = key
+	}
+	if r.Strict {
+		return errors.New(r.Unfilled.Warning(r.model))
+	}
 	return nil
 }
 

@@ -54,6 +54,11 @@ type Model struct {
 	own *dataset.Catalog
 	// replaced is the catalog since ReplaceCatalog.
 	replaced atomic.Pointer[Catalog]
+	// sideTables are the side tables in service. carried keeps those of the artifact in memory, because its files may be deleted.
+	carried    []*request.Lookup
+	sideTables atomic.Pointer[[]*request.Lookup]
+	// sources has what Sources returns.
+	sources map[string][]string
 	// users is a reference count: one for the opener, and one for each open request.
 	users atomic.Int64
 }
@@ -71,9 +76,13 @@ func (l Loader) newModel(ctx context.Context, location string, all *trained.Mode
 	a, j := all.Members[0].Artifact, all.Members[0].Job
 	m := &Model{Hash: all.Hash, Step: a.Manifest.Step, Name: all.Name, Head: j.Head(), Data: j.Spec.Data, members: all, artifact: a, cache: c}
 	m.users.Store(1)
+	m.sources = map[string][]string{}
 	err := m.load(ctx, before)
 	if err == nil {
 		err = m.prepareRequests(j)
+	}
+	if err == nil {
+		err = m.loadSideTables(ctx)
 	}
 	if err == nil && m.Data.Events != nil {
 		err = m.loadEvents(ctx, j, l)
@@ -183,8 +192,8 @@ func (m *Model) Request() *Request {
 		return nil
 	}
 	r := m.requests.Get().(*Request)
+	r.catalog, r.sideTables = m.CurrentCatalog(), *m.sideTables.Load()
 	r.Reset()
-	r.catalog = m.CurrentCatalog()
 	return r
 }
 

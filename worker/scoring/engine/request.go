@@ -24,16 +24,17 @@ type Request struct {
 	Stages Stages
 	// Fault is set if scoring this request, or the batch that it was in, panicked.
 	Fault *Fault
-	// Unfilled is set by Read, and filled says that it has used some ids.
+	// Unfilled is set by Read and Score, and filled says that it has used some ids.
 	Unfilled Unfilled
 	filled   bool
 
-	model   *Model
-	catalog *Catalog
-	records request.Records
-	scores  []float32
-	tally   tally
-	users   []*User // by record, if the model is of an event log
+	model      *Model
+	catalog    *Catalog
+	sideTables []*request.Lookup
+	records    request.Records
+	scores     []float32
+	tally      tally
+	users      []*User // by record, if the model is of an event log
 	// retrieved has the candidates of the first record, before the ranker and the boosts.
 	retrieved []Hit
 	// ranked is the user whose candidates the request ranks, or nil.
@@ -51,6 +52,7 @@ func (r *Request) Scores() []float32 { return r.scores }
 // Reset forgets all records.
 func (r *Request) Reset() {
 	r.Values.Reset()
+	r.LookUp(r.sideTables...)
 	r.users = nil
 	r.ranked = nil
 	r.Unfilled, r.filled = Unfilled{}, false
@@ -71,6 +73,9 @@ func (r *Request) Score(ctx context.Context) ([]float32, error) {
 
 // take turns the values into records.
 func (r *Request) take() error {
+	if err := r.complete(); err != nil {
+		return err
+	}
 	if n := r.Total(r.N) + r.N*(r.model.Head.Width-1); n > valuesMax {
 		return fmt.Errorf("the request has %d values, counting the context once for each record, but the limit is %d: send fewer candidates", n, valuesMax)
 	}
@@ -124,7 +129,7 @@ func (r *Request) Close() error {
 	if m.Done != nil && !r.Stages.Read.IsZero() {
 		m.Done(r)
 	}
-	r.catalog = nil
+	r.catalog, r.sideTables = nil, nil
 	m.requests.Put(r)
 	return m.Close()
 }

@@ -21,7 +21,7 @@ type GuessFlags struct {
 	labels                  []string
 	valid, test, types      []string
 	events                  bool
-	catalog, columns        []string
+	catalog, columns, joins []string
 	// clock and delay are nil unless their flags are given.
 	clock   *string
 	delay   *float64
@@ -45,6 +45,7 @@ func (f *GuessFlags) Add(cmd *cobra.Command) {
 	})
 	cmd.Flags().StringSliceVar(&f.valid, "valid", nil, "files of the validation split (default: held out of DATA)")
 	cmd.Flags().StringSliceVar(&f.test, "test", nil, "files of the test split (default: held out of DATA)")
+	cmd.Flags().StringArrayVar(&f.joins, "join", nil, "`COLUMN=FILE[:KEY]` joins a side table whose column KEY has the values of COLUMN (repeatable; default: the tables among DATA, with keys found by their values)")
 	cmd.Flags().BoolVar(&f.events, "events", false, "the data are an event log, even if they have a label or a rating: write a job that recommends items")
 	cmd.Flags().StringArrayVar(&f.catalog, "catalog", nil, "`FILE` with one record for each item of an event log that may be recommended (repeatable; default: the items of the log)")
 	cmd.Flags().StringArrayVar(&f.columns, "column", nil, "`ROLE=COLUMN` names a column of an event log: "+strings.Join(schema.Roles(), ", ")+"; time= and action= say that there is none (repeatable; default: found by its name)")
@@ -93,6 +94,17 @@ func (f *GuessFlags) Options() (o schema.Options, err error) {
 			return o, fault.Input(fmt.Errorf("--column %q is not ROLE=COLUMN with one of the roles %s", flag, strings.Join(schema.Roles(), ", ")))
 		}
 		o.Columns[role] = name
+	}
+	for _, flag := range f.joins {
+		column, file, _ := strings.Cut(flag, "=")
+		table := job.SideTable{Column: column, Files: []string{file}}
+		if before, key, ok := strings.CutLast(file, ":"); ok && !strings.Contains(key, "/") { // else the colon is that of a URL
+			table.Files[0], table.Key = before, key
+		}
+		if column == "" || table.Files[0] == "" || o.Events {
+			return o, fault.Input(fmt.Errorf("--join %q: want COLUMN=FILE or COLUMN=FILE:KEY, for data that are no event log", flag))
+		}
+		o.Data.SideTables = append(o.Data.SideTables, table)
 	}
 	o.Types, err = columnTypes(f.types)
 	return o, err

@@ -55,7 +55,7 @@ scores of another program. The files may be larger than memory. See docs/evaluat
 		Args:        cobra.ArbitraryArgs,
 		Annotations: map[string]string{app.TakesURL: "out"},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f.files = append(f.files, args...)
+			f.files, f.compares = append(f.files, args...), f.Name != ""
 			ending := strings.TrimPrefix(strings.ToLower(filepath.Ext(f.out)), ".")
 			if !cmd.Flags().Changed("output") && slices.Contains(evaluateFormats, ending) {
 				f.format = ending
@@ -82,6 +82,7 @@ scores of another program. The files may be larger than memory. See docs/evaluat
 	cmd.Flags().StringVar(&f.metric, "metric", "", "the metric in the tables of segments (default: auc, rmse or accuracy)")
 	cmd.Flags().StringVar(&f.out, "out", "", "file or URL to write instead of the standard output")
 	cmd.Flags().StringVarP(&f.format, "output", "o", "table", "output format: table, json or html; inferred from the extension of --out if omitted")
+	f.addCatalog(cmd)
 	f.reading.Add(cmd)
 	return cmd
 }

@@ -25,9 +25,11 @@ import (
 // predictFlags are the flags of fathom predict.
 type predictFlags struct {
 	model, split, root, out, format, part string
-	files, keep, background               []string
+	files, keep, background, tables       []string
 	reading                               app.ReadFlags
 	escapeFormulas, explain               bool
+	// compares says that a second model may be the one to read a file of --catalog.
+	compares bool
 }
 
 var predictFormats = []string{"csv", "json", "parquet", "arrow"}
@@ -44,7 +46,8 @@ tuning stands for its ensemble, if it has one. The model's checksums are verifie
 first. FILE needs the columns that the model's fields read; labels are optional.
 --split scores a split of the model's job instead, and checks that the metrics are
 bit-identical to those reported in training. For the model of an event log, FILE needs
-only the ids of the users and the items.
+only the ids of the users and the items. In place of a side table's columns, it needs
+only the table's key.
 
 The output has one line per record, in the order of the files: the columns named by
 --keep, the probability of label 1, and the label if there is one. A summary follows on
@@ -77,8 +80,13 @@ see docs/scaling.md. The outputs of parts 0 to N-1 have all records, in their or
 	cmd.Flags().BoolVar(&f.explain, "explain", false, "add the Shapley value of every input column; a record then costs about 2,000 predictions")
 	cmd.Flags().StringArrayVar(&f.background, "background", nil, "`FILE` with typical records for --explain to compare with, of which it takes 32 (default: one record of missing values)")
 	f.addEscapeFormulas(cmd)
+	f.addCatalog(cmd)
 	f.reading.Add(cmd)
 	return cmd
+}
+
+func (f *predictFlags) addCatalog(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&f.tables, "catalog", nil, "`FILE`, glob, folder or URL with a newer version of one of the model's side tables (repeatable; default: the tables of its training)")
 }
 
 func (f *predictFlags) addEscapeFormulas(cmd *cobra.Command) {
@@ -110,6 +118,8 @@ func (f *predictFlags) check() error {
 		return errors.New("--keep needs --data: splits of the job are scored without their other columns")
 	case len(f.background) > 0 && !f.explain:
 		return errors.New("--background needs --explain")
+	case len(f.tables) > 0 && f.split != "":
+		return errors.New("--catalog needs --data: splits of the job are scored with the side tables of its training")
 	case f.part != "" && f.split != "":
 		return errors.New("--part needs --data")
 	case !slices.Contains(predictFormats, f.format):
@@ -205,6 +215,15 @@ func (f *predictFlags) data(ctx context.Context, d job.Data) (_ job.Data, split 
 	}
 	if d.Root, err = bucket.Absolute(f.root); err != nil {
 		return d, "", err
+	}
+	if len(f.tables) > 0 {
+		var unused []string
+		if d, unused, err = dataset.WithNewerTables(ctx, d, f.tables); err != nil {
+			return d, "", err
+		}
+		if len(unused) > 0 && !f.compares {
+			return d, "", dataset.NoSideTable(unused[0])
+		}
 	}
 	if f.split != "" {
 		return d, f.split, nil

@@ -120,7 +120,7 @@ func (r *resident) scoreFew(ctx context.Context, line []byte) fewAnswer {
 	}
 	model, _, err := openKept(ctx, trained.OpenLazily, asked.Model)
 	if err == nil && r.few[model] == nil {
-		r.few[model], err = predict.NewFew(model)
+		r.few[model], err = predict.NewFew(ctx, model)
 	}
 	if err != nil {
 		delete(r.few, model)

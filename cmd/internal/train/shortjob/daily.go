@@ -55,7 +55,11 @@ func earlierJob(ctx context.Context, dir string, given job.Data) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	for _, files := range [][]string{given.Train, given.Valid, given.Test, given.Catalog} {
+	lists := [][]string{given.Train, given.Valid, given.Test, given.Catalog}
+	for _, t := range given.SideTables {
+		lists = append(lists, t.Files)
+	}
+	for _, files := range lists {
 		for i, file := range files {
 			if isRelative(file) { // the earlier job has a root of its own
 				files[i] = checkpoint.Join(root, file)
@@ -114,7 +118,7 @@ func guessesHeaders(given job.Data, flags *Flags) (headers [][]byte, err error) 
 		return nil, err
 	}
 	roots := []string{root}
-	if !slices.ContainsFunc(slices.Concat(given.Train, given.Valid, given.Test, given.Catalog), isRelative) {
+	if !slices.ContainsFunc(given.Files(), isRelative) {
 		roots = []string{"", root}
 	}
 	for _, root := range roots {

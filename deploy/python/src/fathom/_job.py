@@ -18,6 +18,8 @@ from ._folders import Folder
 
 Label = str | Sequence[str] | None
 
+SideTables = Sequence[Data] | Mapping[str, Data]
+
 RECIPE_FILE = "recipe.json"
 # These options belong to fathom init.
 READING = ("positive_label", "format", "delimiter", "encoding", "decimal", "quotes", "no_header")
@@ -135,6 +137,26 @@ def _draft(file: Path, splits: Json, table: pa.Table | None, settings: Json, eve
     write_job(file, [*splits.pop("train"), *flags(weight=weight, **others, **guesses)], types, features, every_column)
 
 
+def _side_files(side_tables: SideTables, folder: Path) -> dict[str, str]:
+    """Return the location of each side table, by the records' column with its keys. The tables of a list are numbered instead."""
+    if not isinstance(side_tables, Mapping | list | tuple):
+        raise InputError('side_tables is a list of tables, or a dictionary such as {"item_id": items}')
+    given = side_tables.items() if isinstance(side_tables, Mapping) else enumerate(side_tables)
+    sides = {str(column): _data.files(table, folder / f"side-{i}.arrow") for i, (column, table) in enumerate(given)}
+    if any(len(files) != 1 for files in sides.values()):
+        raise InputError("a side table is a table in memory, or one file, folder, glob or URL")
+    return {column: files[0] for column, files in sides.items()}
+
+
+def _replaced(known: Sequence[Json], files: Mapping[str, str]) -> list[Json]:
+    """Return the side tables of an earlier model, with other files for those that join the given columns."""
+    columns = [table.get("column") or table["key"] for table in known]
+    if not files.keys() <= set(columns):
+        raise InputError(f"side_tables must be a dictionary with keys among {columns}; a job file names its own side tables")
+    settings = [{name: value for name, value in table.items() if name != "digest"} for table in known]
+    return [table | {"files": [files[column]]} if column in files else table for column, table in zip(columns, settings, strict=True)]
+
+
 def _format(files: Sequence[str]) -> Json:
     """Return the settings with which a job reads other files than its own, if their names tell the format."""
     named = re.search(r"\.(csv|tsv|jsonl|parquet|arrow)(\.gz|\.zst)?($|\?)", files[0]) if files else None
@@ -152,6 +174,7 @@ def prepare(
     valid: Data = None,
     test: Data = None,
     catalog: Data = None,
+    side_tables: SideTables = (),
     job: StrPath | Mapping[str, Any] | Recipe | None = None,
     types: Mapping[str, str] | None = None,
     settings: Mapping[str, Any] | None = None,
@@ -162,6 +185,7 @@ def prepare(
     seed: int | None = None,
     name: str | None = None,
     _every_column: bool = False,
+    _known_tables: Sequence[Json] = (),
     **options: Any,
 ) -> Recipe:
     """Write the tables and the job into a directory. Options that init does not take become flags of the command."""
@@ -174,6 +198,13 @@ def prepare(
     given = {"train": data if table is None else table, "valid": valid, "test": test, "catalog": catalog}
     splits = {name: _data.files(split, tables / f"{name}.arrow") for name, split in given.items() if split is not None}
     guesses = {"label": label, "type": types, "group": group} | {name: options.pop(name, None) for name in (*READING, "events", "clock")}
+    sides = _side_files(side_tables, tables)
+    if job is not None and sides:
+        settings = merged(settings, {"data.side_tables": _replaced(_known_tables, sides)})
+    elif isinstance(side_tables, Mapping):
+        guesses["join"] = [f"{column}={file}" for column, file in sides.items()]
+    elif sides and data is not None:
+        splits["train"] += sides.values()
     guesses["column"] = options.pop("columns", None)
     guesses["label_delay"] = options.pop("label_delay", None)
     named = {"data.weight": weight, "train.epochs": epochs, "train.seed": seed, "metadata.name": name}

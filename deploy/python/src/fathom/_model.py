@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import pyarrow as pa
+import pyarrow.parquet as pq
 
 from . import _data
 from ._command import FathomError, InputError, Json, StrPath, flags, quoted, run, warn, warnings_in
@@ -49,7 +50,8 @@ class Model:
         self.hash: str = self._manifest["state_hash"]
         single = read_json(path / "member-1" / MANIFEST)["manifest"] if "members" in self._manifest else self._manifest
         self.spec: Json = single["spec"]["spec"]
-        self._columns = list(inputs(self.spec))
+        self._keys = [table.get("column") or table["key"] for table in self.spec["data"].get("side_tables", [])]
+        self._columns = list(dict.fromkeys([*inputs(self.spec), *self._keys]))
         self.result = read_json(records / RESULT)
         self._report = (records / REPORT).read_text(encoding="utf-8") if (records / REPORT).exists() else None
         # The training data and the checkpoints are too large to copy. They are used only while they are those of this model.
@@ -61,7 +63,7 @@ class Model:
         self._of_shell = recipe is None and self._has_workdir
         self._recipe = Recipe.of_run(records) if self._of_shell else recipe
         self._resident = Resident()
-        self._catalog: Folder | None = None
+        self._catalogs: dict[str, Folder] = {}  # the tables in memory that the last call has given, by their checksums
         if not self._source.intact():
             raise FathomError(f"{self._source.path} has changed while it was being loaded: load it again")
 
@@ -152,6 +154,8 @@ class Model:
         if empty := isinstance(data, pa.Table) and not len(data):  # a record without values tells the columns of the result
             names = [*data.column_names, *(name for model in models.values() for name in inputs(model.spec))]
             data = pa.table(dict.fromkeys(names, pa.nulls(1, pa.string())))
+        if "catalog" in options:
+            options["catalog"] = self._catalog_files(options["catalog"])
         if data is not None:
             options.setdefault("root", os.sep)  # all paths are absolute, and the current directory may have been deleted
         for attempt in range(1, ATTEMPTS + 1):  # temporary files may be deleted during this very call
@@ -171,6 +175,25 @@ class Model:
             for text in warnings_in(messages):
                 warn(text.replace(str(given), "the table"))
         return table.slice(0, 0) if empty else table
+
+    def _catalog_files(self, catalog: Data) -> list[str]:
+        """Return the files of a table or of a list of tables. A file is read only once, so equal tables in memory must be one file."""
+        several = isinstance(catalog, list | tuple) and not any(isinstance(table, Mapping) for table in catalog)
+        files, kept = [], {}
+        for table in catalog if several else [catalog]:
+            with self._exchange() as (given, _):
+                named = _data.files(table, given)
+                if given.exists():
+                    name = f"{hashlib.sha256(given.read_bytes()).hexdigest()}.arrow"
+                    folder = self._catalogs.get(name)
+                    if not folder or not (folder.path / name).exists():
+                        folder = Folder()
+                        shutil.move(given, folder.path / name)
+                    kept[name] = folder
+                    named = [str(folder.path / name)]
+            files += named
+        self._catalogs = kept or self._catalogs
+        return files
 
     def evaluate(
         self, data: Data = None, *, by: str | Iterable[str] = (), against: "Model | str | Iterable[str] | None" = None, **options: Any
@@ -210,7 +233,7 @@ class Model:
         The result is a Series for pandas and Polars, and otherwise an Arrow array. A model with several tasks or classes
         gives a table, with a column for each, and so does `keep`, which names columns of the data to copy.
         Options are flags that say how to read files, such as delimiter=";". The model of an event log needs only the log's columns
-        of the user and the item.
+        of the user and the item. A model with side tables needs only their keys, and `catalog` is a newer table or a list of them.
         """
         self._check_keys(data)
         if keep is None and not options and (scores := self._predict_few(data)) is not None:
@@ -281,18 +304,10 @@ class Model:
         a list, an array or a Series.
         """
         records = self._records_or_ids(users, "item" if options.get("similar") else "user")
-        with self._exchange() as (given, _):
-            items = _data.files(catalog, given)
-            if given.exists():  # the vectors of a file are computed only once, so equal tables must be one file
-                name, folder = f"{hashlib.sha256(given.read_bytes()).hexdigest()}.arrow", self._catalog
-                if not folder or not (folder.path / name).exists():
-                    self._catalog = folder = Folder()
-                    shutil.move(given, folder.path / name)
-                items = [str(folder.path / name)]
         options["exclude"] = [quoted(item) for item in ([exclude] if isinstance(exclude, str) else exclude)]
         options["boost"] = [json.dumps(boost, default=plain) for boost in options.get("boost", [])]
         kept, asked = _kept(records, keep)
-        table = self._ask("recommend", records, others={"rank": rank}, catalog=items, top=k, keep=asked, output="json", **options)
+        table = self._ask("recommend", records, others={"rank": rank}, catalog=catalog, top=k, keep=asked, output="json", **options)
         return _data.like(users, _beside({name: column.take(table["row"]) for name, column in kept.items()}, table))
 
     def _records_or_ids(self, data: Data, role: str | None) -> Data:
@@ -346,6 +361,7 @@ class Model:
         """Continue training on new data, like `fathom run --from`, and return the new model.
 
         It takes the arguments of `fathom.train`. Without `valid`, a tenth of the data is held out if the model had a validation split.
+        `side_tables` has newer tables by the columns with their keys, such as {"item_id": items}.
         If the data or the new model fail the publishing gate, it raises a FathomError. fail_on_gate=False accepts the model.
         """
         recipe = self._known_recipe()
@@ -357,8 +373,21 @@ class Model:
             splits: Json = {"data.valid": None, "data.test": None}
             splits |= {"data.holdout.updates": 0.1} if validated and valid is None else {"data.holdout": None}
             options.update(valid=valid, job=recipe, settings=merged(splits, settings), from_=self._origin())
+        if known := self.spec["data"].get("side_tables"):
+            given = options.get("side_tables", {})
+            options.update(side_tables=self._lost_tables() | dict(given) if isinstance(given, Mapping) else given, _known_tables=known)
         workdir, progress, label = options.pop("workdir", None), options.pop("progress", True), options.pop("label", None)
         return Model._trained(begin("run", workdir, progress, data, label, **options))
+
+    def _lost_tables(self) -> dict[str, pa.Table]:
+        """Return the artifact's copies of the side tables that training has got in memory, whose temporary files do not last."""
+        folder = self.path / "member-1" if "members" in self._manifest else self.path
+        tables = zip(self._keys, self.spec["data"]["side_tables"], strict=True)
+        return {
+            key: pq.read_table(folder / f"side-table-{i}.parquet")
+            for i, (key, table) in enumerate(tables)
+            if re.search(r"[\\/]table[\\/]side-\d+\.arrow$", table["files"][0])
+        }
 
     def tune(self, *, workdir: StrPath | None = None, progress: bool = True, **options: Any) -> "Model":
         """Search for better settings on this model's data, like `fathom.tune`. Options are flags, such as time="10m"."""

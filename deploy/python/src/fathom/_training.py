@@ -56,7 +56,9 @@ def train(
         progress: Whether to show a progress bar in a notebook or on a terminal.
         **options: `types` overrides the types of columns, as in {"zip": "categorical"}. `budget` is a size for the model, such
             as "5%". `job` is a job file or its spec as a dictionary, instead of the guesses of init. `catalog` has the items
-            of a recommender. `events=True` says that the data are an event log, and `columns` names its columns, as in
+            of a recommender. `side_tables` are joined to the data: a list of tables, or a dictionary by the columns of the data that
+            have their keys, such as {"item_id": items}.
+            `events=True` says that the data are an event log, and `columns` names its columns, as in
             {"user": "buyer"}. `clock` names the column with the time of a record. `hidden`, `dropout` and `batch_size` are
             the settings with these names.
             `publish` is a model store that gets the model, and `publish_label` a label such as "canary": see `Model.publish`.

@@ -24,6 +24,16 @@ type Records struct {
 	// At reports where a row's column col of rec is (-1: the row itself); valid
 	// until the consumer of the records returns.
 	At func(row, col int) fault.InputError
+	// Matches has an element for each side table that was joined to the rows.
+	Matches []Matches
+}
+
+// Matches says how the keys of a record batch were found in a side table.
+type Matches struct {
+	// Table is the table's place in the job, and Listed counts the rows whose key it has.
+	Table, Listed int
+	// Unlisted are the rows with another key.
+	Unlisted []int
 }
 
 // TextOf returns the access to the values of a text or binary column, nil for

@@ -10,6 +10,8 @@ const (
 	OddClass                    // a scored record of a class that the model lacks; its field is the task
 	OddLeak                     // a history that ends with the candidate, in a record that is no negative
 	OddEcho                     // the same in a negative
+	OddUnlisted                 // a record whose key a side table lacks; its field is the table
+	OddListed                   // a record whose key it has
 	OddQuotes                   // a quoted value over many lines
 	OddRow                      // a row of separators
 	OddTitle                    // lines above the header

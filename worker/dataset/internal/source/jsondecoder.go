@@ -9,7 +9,6 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
-	"github.com/apache/arrow/go/v17/arrow/memory"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
@@ -301,8 +300,7 @@ func (j *jsonDecoder) finish() *cells.Records {
 		case c.weighted:
 			columns[i] = c.array()
 		case c.lists:
-			ends := []*memory.Buffer{nil, memory.NewBufferBytes(arrow.Int32Traits.CastToBytes(c.ends))}
-			columns[i] = array.NewListData(array.NewData(arrow.ListOf(arrow.BinaryTypes.Binary), j.rows, ends, []arrow.ArrayData{c.features.array().Data()}, 0, 0))
+			columns[i] = c.features.lists(c.ends)
 		default:
 			columns[i] = c.features.array()
 		}

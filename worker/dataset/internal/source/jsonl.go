@@ -49,6 +49,8 @@ type jsonRead struct {
 	seen  atomic.Bool // in any line decoded
 	// needed says that a line without the column is a bad record.
 	needed bool
+	// joined says that a side table has the column too, so that no line needs it.
+	joined bool
 }
 
 func (j *jsonDialect) syntax() *syntax { return &j.syn }
@@ -392,8 +394,18 @@ func Demand(sources []Source, needed func(column string) bool) {
 	for _, src := range sources {
 		if j := jsonOf(src); j != nil {
 			for i := range j.read {
-				j.read[i].needed = needed(j.read[i].name)
+				j.read[i].needed = needed(j.read[i].name) && !j.read[i].joined
 			}
+		}
+	}
+}
+
+// letLack notes that a side table has a column.
+func (j *jsonDialect) letLack(column string) {
+	for i := range j.read {
+		if read := &j.read[i]; read.name == column {
+			read.joined = true
+			read.seen.Store(true)
 		}
 	}
 }

@@ -18,12 +18,21 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
-// Open opens one file with the columns that its folders stand for. A column of the
+// Open opens one file with the columns that its folders stand for, and with the columns of the job's side tables. A column of the
 // same name in the file itself comes first.
-func Open(f File, d job.Data, s *schema.Schema) (Source, error) {
-	src, err := openParts(f, d, s, nil)
+func Open(f File, d job.Data, s *schema.Schema) (src Source, err error) {
+	var joins []joining
+	if s != nil && len(f.joins) > 0 {
+		if s, joins, err = planJoins(&f, d, s); err != nil {
+			return nil, withFolderHint(f, d, err)
+		}
+	}
+	src, err = openParts(f, d, s, nil)
 	if s != nil && s.Tolerance > schema.Strict && !s.Sparse && errors.As(err, new(*fault.InputError)) {
 		src, err = openTolerant(f, d, s)
+	}
+	if err == nil && len(joins) > 0 {
+		src = withJoins(src, s, joins)
 	}
 	return src, withFolderHint(f, d, err)
 }
@@ -50,7 +59,7 @@ func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, e
 	for _, side := range f.Found.Sides {
 		partitions = append(slices.Clip(partitions), storage.Partition{Column: side.Column, Value: "1", Missing: side.Column == job.QueryFile})
 	}
-	if s == nil || len(partitions)+len(absent) == 0 && f.Found.Table == nil {
+	if s == nil || len(partitions)+len(absent)+len(f.joined) == 0 && f.Found.Table == nil {
 		return openNested(f, d, s)
 	}
 	own, err := StoredColumns(f, d)
@@ -71,6 +80,9 @@ func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, e
 		}
 		if slices.Contains(absent, column) || lacksItsStruct(&f.Found, own, column) {
 			p.columns[i] = &storage.Partition{Column: column, Missing: true}
+		}
+		if slices.Contains(f.joined, column) {
+			p.columns[i] = joinedLater
 		}
 		if p.columns[i] == nil {
 			inner.Columns = append(inner.Columns, column)
@@ -126,7 +138,7 @@ func ColumnNames(f File, d job.Data) ([]string, error) {
 	return withOuterColumns(f, names), err
 }
 
-// withOuterColumns appends the columns of a file's folders and its table to those that it stores.
+// withOuterColumns appends the columns of a file's folders, its table and the side tables to those that it stores.
 func withOuterColumns(f File, names []string) []string {
 	for _, p := range PartitionsOf(f.Found) {
 		if !slices.Contains(names, p.Column) {
@@ -146,7 +158,7 @@ func withOuterColumns(f File, names []string) []string {
 			}
 		}
 	}
-	return names
+	return withJoined(f, names)
 }
 
 // StoredColumns returns the names of the columns in a file; none where the format has none.
@@ -168,13 +180,14 @@ func StoredColumns(f File, d job.Data) ([]string, error) {
 	return names, nil
 }
 
-// partitioned is a file some of whose columns are those of its folders, or absent.
+// partitioned is a file some of whose columns are those of its folders, or of side tables, or absent.
 type partitioned struct {
 	Source
 	// columns has an element per column of the record batch: nil for those in the file.
 	columns []*storage.Partition
 	// sides replace some of those, by their places.
 	sides map[int]*sideColumn
+	joins []joining
 	// absent are the columns that it lacks. refuse returns the error of a reader that needs one of them.
 	absent []string
 	refuse func(column string) error
@@ -199,32 +212,35 @@ func (p *partitioned) Scan(ctx context.Context) ([]*Unit, error) {
 	return units, err
 }
 
-// Load puts the folders' columns between those of the file.
+// Load puts the columns of the folders and the side tables between those of the file.
 func (p *partitioned) Load(ctx context.Context, u *Unit, consume func(*cells.Records) error) error {
-	return p.Source.Load(ctx, u, func(r *cells.Records) error {
-		var columns []arrow.Array
-		var fields []arrow.Field
+	return p.Source.Load(ctx, u, func(r *cells.Records) (err error) {
+		columns := make([]arrow.Array, len(p.columns))
 		inner := make([]int, len(p.columns)) // the file's column for each, -1 for none
 		outer := make([]int, 0, r.Rec.NumCols())
 		for i, one := range p.columns {
-			if inner[i] = -1; one == nil {
+			switch inner[i] = -1; {
+			case one == nil:
 				inner[i] = len(outer)
 				outer = append(outer, i)
-				columns = append(columns, r.Rec.Column(inner[i]))
-				fields = append(fields, r.Rec.Schema().Field(inner[i]))
-				continue
-			}
-			c := constant(one, int(r.Rec.NumRows()))
-			if side := p.sides[i]; side != nil {
-				var err error
-				if c, err = side.of(r); err != nil {
+				columns[i] = r.Rec.Column(inner[i])
+			case p.sides[i] != nil:
+				if columns[i], err = p.sides[i].of(r); err != nil {
 					return err
 				}
+			case one != joinedLater:
+				columns[i] = constant(one, int(r.Rec.NumRows()))
 			}
-			columns = append(columns, c)
-			fields = append(fields, arrow.Field{Name: one.Column, Type: c.DataType(), Nullable: true})
 		}
-		whole := &cells.Records{Rec: array.NewRecord(arrow.NewSchema(fields, nil), columns, r.Rec.NumRows())}
+		whole := new(cells.Records)
+		for _, j := range p.joins {
+			whole.Matches = append(whole.Matches, j.fill(columns))
+		}
+		fields := make([]arrow.Field, len(columns))
+		for i, c := range columns {
+			fields[i] = arrow.Field{Type: c.DataType(), Nullable: true}
+		}
+		whole.Rec = array.NewRecord(arrow.NewSchema(fields, nil), columns, r.Rec.NumRows())
 		for _, f := range r.Broken {
 			if f.Col >= len(outer) {
 				f.Col = -1

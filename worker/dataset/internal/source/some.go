@@ -26,9 +26,13 @@ func PrepareAny(ctx context.Context, in *storage.Files, d job.Data, some []stora
 	if err != nil {
 		return nil, FaultOf(err, "")
 	}
+	joins, err := Joins(ctx, d)
+	if err != nil {
+		return nil, err
+	}
 	files := make([]File, len(some))
 	for i, c := range contents {
-		files[i] = File{Path: some[i].Name, Size: c.Size, Found: some[i], Plain: c}
+		files[i] = File{Path: some[i].Name, Size: c.Size, Found: some[i], Plain: c, joins: joins}
 	}
 	return files, nil
 }

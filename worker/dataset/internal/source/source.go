@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -105,6 +106,9 @@ type File struct {
 	// parked and kept are nil unless the file is read by shares.
 	parked *Parked
 	kept   *Kept
+	// joins are the side tables of the job, and joined names the columns that only they have.
+	joins  []Joined
+	joined []string
 }
 
 func (f *File) Name() string { return f.Path }
@@ -172,6 +176,9 @@ func Find(ctx context.Context, in *storage.Files, d job.Data, split string, patt
 			return nil, FaultOf(&storage.Fault{Msg: fmt.Sprintf("%s: %q%s", what, p, where)}, name+": ")
 		}
 		for _, f := range found {
+			if slices.Contains(schema.SplitNames[:], split) && (len(d.Train) > 0 || !f.Named) && OfSideTable(d, &f, p) {
+				continue
+			}
 			if named[f.Name] {
 				return nil, &fault.InputError{File: f.Name, Msg: fmt.Sprintf("%s names this file twice (again by %q)", name, p)}
 			}
@@ -192,6 +199,9 @@ func Find(ctx context.Context, in *storage.Files, d job.Data, split string, patt
 
 // VectorsSetting names the setting below spec.data with the pretrained vectors of field i. Find takes it in place of a split.
 func VectorsSetting(i int) string { return fmt.Sprintf("fields[%d].vectors.file", i) }
+
+// SideTableSetting is VectorsSetting for the files of a side table.
+func SideTableSetting(i int) string { return fmt.Sprintf("side_tables[%d].files", i) }
 
 // Resolve finds the files of a split and makes them readable.
 func Resolve(ctx context.Context, in *storage.Files, d job.Data, split string, patterns []string) ([]File, error) {
@@ -225,10 +235,14 @@ func prepare(ctx context.Context, in *storage.Files, d job.Data, all []storage.F
 	if err != nil {
 		return nil, FaultOf(err, "")
 	}
+	joins, err := Joins(ctx, d)
+	if err != nil {
+		return nil, err
+	}
 	var files []File
 	for i, c := range contents {
 		if c.Size > 0 || all[i].Named { // else a compressed part without rows
-			files = append(files, File{Path: all[i].Name, Size: c.Size, Found: all[i], Plain: c})
+			files = append(files, File{Path: all[i].Name, Size: c.Size, Found: all[i], Plain: c, joins: joins})
 		}
 	}
 	return files, nil

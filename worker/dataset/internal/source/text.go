@@ -268,6 +268,11 @@ func (t *texts) add(v []byte) {
 
 // array returns the column as an Arrow array over its memory.
 func (t *texts) array() arrow.Array {
-	buffers := []*memory.Buffer{nil, memory.NewBufferBytes(arrow.Int32Traits.CastToBytes(t.offsets)), memory.NewBufferBytes(t.data)}
+	buffers := append(int32Buffers(t.offsets), memory.NewBufferBytes(t.data))
 	return array.NewBinaryData(array.NewData(arrow.BinaryTypes.Binary, len(t.offsets)-1, buffers, nil, 0, 0))
+}
+
+// lists returns the texts as a column of lists. ends begins with 0, and then has where each list ends.
+func (t *texts) lists(ends []int32) arrow.Array {
+	return array.NewListData(array.NewData(arrow.ListOf(arrow.BinaryTypes.Binary), len(ends)-1, int32Buffers(ends), []arrow.ArrayData{t.array().Data()}, 0, 0))
 }

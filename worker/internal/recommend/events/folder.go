@@ -23,7 +23,7 @@ import (
 	"github.com/fathom-train/fathom/worker/internal/huge"
 )
 
-// Folder is a job.EventsFolder that is complete, or an artifact.
+// Folder is a job.DataFolder that is complete, or an artifact.
 type Folder struct {
 	Location string `json:"-"`
 	Digest   string `json:"digest"`

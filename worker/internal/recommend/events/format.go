@@ -21,7 +21,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
-// The files of a job.EventsFolder, besides the records.
+// The files of a job.DataFolder, besides the records.
 const (
 	CountsFile = "counts.bin"
 	UsersFile  = "users.bin"

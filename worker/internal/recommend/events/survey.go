@@ -261,7 +261,7 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 func Location(j *job.Job, digest string) string {
 	settled := *j
 	settled.Spec.Data = j.Spec.Data.WithFits([]job.Fit{{Events: digest}})
-	return checkpoint.Join(j.Spec.Checkpoint.Dir, settled.EventsFolder())
+	return checkpoint.Join(j.Spec.Checkpoint.Dir, settled.DataFolder())
 }
 
 // catalog returns the job's, sorted by key, and adds its items to the survey. Without one, all items of the log are listed.

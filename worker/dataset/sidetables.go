@@ -1,0 +1,152 @@
+package dataset
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
+	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/request"
+)
+
+// Lookups reads the side tables of a job, for records that are in no file.
+func Lookups(ctx context.Context, d job.Data) (all []*request.Lookup, err error) {
+	joins, err := source.Joins(ctx, d)
+	for _, j := range joins {
+		all = append(all, request.LookupOf(j))
+	}
+	return all, err
+}
+
+// CopySideTables reads the files of a job's side tables, and returns the copy of each: see job.Copies.
+func CopySideTables(ctx context.Context, d job.Data) (copies [][]byte, err error) {
+	d.Copies = job.Copies{}
+	joins, err := checkedJoins(ctx, d)
+	for i := 0; i < len(joins) && err == nil; i++ {
+		var file bytes.Buffer
+		err = joins[i].WriteCopy(&file)
+		copies = append(copies, file.Bytes())
+	}
+	return copies, err
+}
+
+// checkedJoins is source.Joins, and refuses a value that the model cannot read. Otherwise such a value would end only the request that
+// first has its key.
+func checkedJoins(ctx context.Context, d job.Data) ([]source.Joined, error) {
+	joins, err := source.Joins(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	values, err := request.NewValues(d.WithoutFits())
+	if err != nil {
+		return nil, err
+	}
+	for i, j := range joins {
+		if d.ReadsCopy(i) { // it was checked when it was copied
+			continue
+		}
+		lookup := request.LookupOf(j)
+		for from, name := range j.Names {
+			to := values.Column([]byte(name))
+			for row := 0; row < j.Len() && to >= 0; row++ {
+				if row%CatalogPiece == 0 {
+					values.Reset()
+				}
+				if err := lookup.Add(values, to, row, from); err != nil {
+					return nil, &InputError{Msg: fmt.Sprintf("the side table %s: %v", d.SideTables[i].Files[0], err)}
+				}
+			}
+		}
+	}
+	return joins, nil
+}
+
+// WithNewerTables returns a model's data with other files for its side tables. Each pattern stands for the tables whose key and
+// columns it has. unused lists the patterns that have nothing to do with any table.
+func WithNewerTables(ctx context.Context, d job.Data, patterns []string) (_ job.Data, unused []string, err error) {
+	joins, err := source.Joins(ctx, d)
+	if err != nil {
+		return d, nil, err
+	}
+	read := d.TowerColumns(false)
+	for _, j := range joins {
+		read = append(read, j.On)
+	}
+	newer := make([][]string, len(joins))
+	for _, pattern := range patterns {
+		used, incomplete := false, error(nil)
+		for i, j := range joins {
+			has, err := tableColumns(ctx, d, pattern, j.Columns[0])
+			if err != nil {
+				return d, nil, err
+			}
+			var found, absent []string
+			for c, name := range j.Columns {
+				if schema.HasColumn(has, name) {
+					found = append(found, name)
+				} else if c == 0 || schema.HasColumn(read, j.Names[c]) {
+					absent = append(absent, name)
+				}
+			}
+			if len(absent) == 0 {
+				used, newer[i] = true, append(newer[i], pattern)
+			} else if len(found) > 1 {
+				const msg = "it lacks columns that the model reads from its side table %s: add %s"
+				incomplete = &InputError{File: pattern, Msg: fmt.Sprintf(msg, d.SideTables[i].Files[0], fault.Clip(strings.Join(absent, ", ")))}
+			}
+		}
+		if !used && incomplete != nil {
+			return d, nil, incomplete
+		} else if !used {
+			unused = append(unused, pattern)
+		}
+	}
+	d.SideTables = slices.Clone(d.SideTables)
+	for i, files := range newer {
+		if len(files) > 0 {
+			d.SideTables[i].Files, d.SideTables[i].Digest = files, ""
+		}
+	}
+	_, err = checkedJoins(ctx, d)
+	return d, unused, err
+}
+
+// tableColumns returns the columns of a table's first file. A text is cut at the delimiter that finds the key.
+func tableColumns(ctx context.Context, d job.Data, pattern, key string) ([]string, error) {
+	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	defer in.Close() // read only
+	d = d.Only("--catalog", pattern)
+	d.SideTables, d.Header = nil, nil
+	files, err := source.SomeFiles(ctx, in, d, schema.SplitNames[2], d.Test, 1)
+	if err != nil || len(files) == 0 {
+		return nil, err
+	}
+	if d, err = source.Fit(files[0], d, []string{key}); err != nil {
+		return nil, err
+	}
+	return source.ColumnNames(files[0], d)
+}
+
+// NoSideTable is the error for a pattern that WithNewerTables has not used.
+func NoSideTable(pattern string) error {
+	return &InputError{File: pattern, Msg: "--catalog takes a newer version of a side table, but the model has no side table with these columns"}
+}
+
+// unlistedNotice counts the records whose key a side table lacks. A first training is refused if the table has none of the keys.
+func (s *Set) unlistedNotice(t *fault.Tally) Notice {
+	table := s.settings.SideTables[t.Field]
+	n := Notice{File: t.First.File, Line: t.First.Line, Count: t.Count, Text: counted(t.Count, "record has", "records have") +
+		fmt.Sprintf(" a key in column %q that the side table %s lacks, and missing values in its columns", table.JoinedOn(), table.Files[0])}
+	if !slices.ContainsFunc(s.found.Tallies, func(o fault.Tally) bool { return o.Kind == fault.OddListed && o.Field == t.Field }) {
+		n.Refuses = firstJob
+		n.Text = fmt.Sprintf("no value in column %q is in column %q of the side table %s: check that these two columns have the same keys",
+			table.JoinedOn(), table.Key, table.Files[0])
+	}
+	return n
+}
