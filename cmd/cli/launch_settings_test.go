@@ -67,3 +67,37 @@ func TestAManifestWithoutAPlaceForCheckpointsIsPrintedWithAWarning(t *testing.T)
 		t.Errorf("with a place: exit code %d, and the messages %q", code, errs)
 	}
 }
+
+func TestPodsGetNoFilesOfThisMachine(t *testing.T) {
+	elsewhere := t.TempDir()
+	path := filepath.Join(t.TempDir(), "job.yaml")
+	patch := filepath.Join(elsewhere, "patch.yaml")
+	for name, text := range map[string]string{
+		path:                                `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: m}, spec: {data: {format: csv, train: ["*.csv"], fields: [{name: a}]}}}`,
+		patch:                               "kind: Pod\nspec:\n  volumes: [{name: nfs, nfs: {server: files, path: /}}]\n  containers: [{name: fathom, volumeMounts: [{name: nfs, mountPath: " + elsewhere + "}]}]\n",
+		filepath.Join(elsewhere, "log.csv"): "a,label\n",
+	} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for flags, refusal := range map[string]string{
+		"":                             "pods cannot read",
+		"--follow":                     "pods cannot read",
+		"--set data.root=" + elsewhere: "pods cannot read",
+		"--set data.root=s3://b --set data.valid=[" + elsewhere + "/log.csv]": "pods cannot read",
+		"--set data.root=s3://b --set checkpoint.dir=" + filepath.Dir(path):   "pods cannot write",
+		"--set data.root=s3://b":                             "",
+		"--data-claim data":                                  "",
+		"--set data.root=/in/the/image":                      "",
+		"--set data.root=file://" + elsewhere:                "",
+		"--set data.root=" + elsewhere + " --patch " + patch: "",
+	} {
+		for _, name := range []string{"manifest", "launch --dry-run client"} {
+			args := strings.Fields(name + " " + path + " --image f:1 --rows 1000 --publish s3://m " + flags)
+			if code, _, errs := command(t, nil, args...); (code == 0) != (refusal == "") || !strings.Contains(errs, refusal) {
+				t.Errorf("%s %s: code %d, %s", name, flags, code, errs)
+			}
+		}
+	}
+}

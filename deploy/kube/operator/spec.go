@@ -15,7 +15,6 @@ import (
 	"github.com/fathom-train/fathom/deploy/kube/launch"
 	"github.com/fathom-train/fathom/deploy/kube/request"
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -75,12 +74,10 @@ func (p *pass) read(text string) (j *request.Job, err error) {
 	if err := json.Unmarshal([]byte(text), &given); err != nil {
 		return nil, err
 	}
-	relative := func(location string) bool { return !path.IsAbs(location) && !bucket.IsURL(location) }
-	switch d, dir := given.Spec.Data, given.Spec.Checkpoint.Dir; {
-	case j.Launch.DataClaim == "" && relative(d.Root) && slices.ContainsFunc(d.Files(), relative):
-		return nil, errors.New("spec.data: pods cannot read files beside the job file: set spec.data.root to the URL of a bucket, or name a volume in spec.launch.data_claim")
-	case dir != "" && relative(dir):
-		return nil, errors.New("spec.checkpoint.dir: pods cannot write beside the job file: give the URL of a bucket, or leave it out")
+	if err := j.CheckReach(given.Spec, func(location string) bool { return !path.IsAbs(location) }); err != nil {
+		return nil, err
+	}
+	switch {
 	case j.Launch.RecoverAfterMinutes > 0 && len(j.Launch.Etcd) > 0:
 		return nil, errors.New("spec.launch.recover_after_minutes: a recovery replaces the job's own etcd, and this job has none: set it to 0")
 	case j.Launch.Suspend && queued(j.Launch):

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -132,7 +133,7 @@ func jobToLaunch(f *launchFlags) (*request.Job, error) {
 	if f.on == app.OnLocal {
 		return j, nil
 	}
-	return j, j.CheckOneSeed()
+	return j, cmp.Or(j.CheckOneSeed(), j.CheckReach(j.Spec, f.onThisMachine))
 }
 
 // errChanges: there is a difference.
@@ -161,7 +162,7 @@ func (f *launchFlags) check() error {
 	case f.Launch.Follow && f.on == app.OnLocal:
 		return fault.Input(errors.New("--follow on this machine is fathom run --follow"))
 	case f.Launch.Publish != "" && f.on == app.OnLocal:
-		return fault.Input(errors.New("--publish is for Kubernetes: on this machine, fathom run writes the model to its working directory"))
+		return fault.Input(errors.New("--publish is for Kubernetes: on this machine, use fathom run --publish"))
 	case f.remove && (f.Launch.Follow || f.Standing):
 		return fault.Input(errors.New("--rm removes a cluster whose job has ended, and one with --follow or --standing has no end"))
 	case f.remove && f.Launch.Publish == "":

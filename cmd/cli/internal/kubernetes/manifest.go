@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -59,6 +60,16 @@ func (f *manifestFlags) add(cmd *cobra.Command) {
 	f.site.add(cmd, &l.CASecret)
 }
 
+// onThisMachine reports whether a path, which may be a pattern, lies beside the job file or names files here.
+func (f *manifestFlags) onThisMachine(path string) bool {
+	beside, err := filepath.Abs(filepath.Dir(f.File))
+	if err != nil || !filepath.IsAbs(path) || request.Within(beside, path) {
+		return true
+	}
+	found, _ := filepath.Glob(path) // the workers report a malformed pattern
+	return len(found) > 0
+}
+
 func NewManifest(a *app.App) *cobra.Command {
 	var (
 		f           manifestFlags
@@ -91,6 +102,9 @@ new name, and the coordinators delete the old one.`,
 			}
 			if secretsOnly {
 				return printSecrets(a, j.Metadata.Name, namespace, j.Secrets(namespace))
+			}
+			if err := j.CheckReach(j.Spec, f.onThisMachine); err != nil {
+				return err
 			}
 			r, err := j.Render(namespace)
 			if errors.Is(err, request.ErrNoCheckpointPlace) {
