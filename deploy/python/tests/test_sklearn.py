@@ -1,18 +1,23 @@
 import numpy as np
 import pandas as pd
 import pytest
+from scipy import sparse
 from sklearn.base import clone
 from sklearn.datasets import load_diabetes, load_iris
 from sklearn.impute import SimpleImputer
 from sklearn.linear_model import LogisticRegression
 from sklearn.model_selection import GridSearchCV, cross_val_score
 from sklearn.pipeline import make_pipeline
+from sklearn.preprocessing import OneHotEncoder
 from sklearn.utils.estimator_checks import parametrize_with_checks
 
 from fathom._draft import inputs
 from fathom.sklearn import FathomClassifier, FathomRegressor
 
-CANNOT_APPLY = {"check_sample_weight_equivalence_on_dense_data": "repeating a record changes the batches, and a weight does not"}
+CANNOT_APPLY = {
+    f"check_sample_weight_equivalence_on_{kind}_data": "repeating a record changes the batches, and a weight does not"
+    for kind in ("dense", "sparse")
+}
 # The other checks are about the interface, for which a short training is enough.
 JUDGE_ACCURACY = {"check_classifiers_train", "check_regressors_train", "check_classifiers_classes", "check_class_weight_classifiers"}
 
@@ -86,3 +91,24 @@ def test_balanced_classes_agree_with_a_logistic_regression():
     ours = FathomClassifier(class_weight="balanced", validation_fraction=0.4).fit(X, y)  # the calibration needs enough positives
     theirs = LogisticRegression(class_weight="balanced").fit(X, y)
     assert np.abs(ours.predict_proba(X) - theirs.predict_proba(X)).mean() < 0.1
+
+
+def test_a_wide_sparse_matrix_stays_sparse_and_its_categories_interact():
+    random, n = np.random.default_rng(0), 6000
+    user, item, price = random.integers(40, size=n), random.integers(60, size=n), random.uniform(0, 1e4, n)
+    y = (user % 2 == item % 2) & (price < 8000)
+    hot = OneHotEncoder().fit_transform(np.column_stack([user, item]))
+    X = sparse.hstack([hot, price[:, None], sparse.csr_array((n, 200_000))], format="csr")  # 10 GB as an array
+    fitted = FathomClassifier().fit(X[:5000], y[:5000])
+    assert list(inputs(fitted.model_.spec)) == ["x100", "x0_to_x39", "x40_to_x200100"]
+    assert fitted.score(X[5000:], y[5000:]) > 0.88
+    assert fitted.feature_importances_.shape == (X.shape[1],) and fitted.feature_importances_[:101].sum() == pytest.approx(1)
+    assert 1 / (1 + np.exp(-fitted.decision_function(X[:50]))) == pytest.approx(fitted.predict_proba(X[:50].tocoo())[:, 1])
+
+
+def test_the_words_of_texts_share_few_fields():
+    X = sparse.random_array((1500, 200), density=0.1, format="csr", rng=0)
+    y = X @ np.random.default_rng(0).normal(size=200)
+    fitted = FathomRegressor(model="lr").fit(X[:1200], y[:1200])
+    assert len(inputs(fitted.model_.spec)) <= 64 and fitted.score(X[1200:], y[1200:]) > 0.6
+    assert np.array_equal(fitted.predict(X[:9]), fitted.predict(X[:9].toarray()))

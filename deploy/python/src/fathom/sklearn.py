@@ -7,12 +7,13 @@ from typing import Any, Self
 import numpy as np
 import pyarrow as pa
 from numpy.typing import ArrayLike, NDArray
+from scipy.sparse import issparse
 from sklearn.base import BaseEstimator, ClassifierMixin, RegressorMixin
 from sklearn.utils import check_random_state
 from sklearn.utils.multiclass import check_classification_targets
 from sklearn.utils.validation import check_array, check_consistent_length, check_is_fitted, column_or_1d, validate_data
 
-from . import _data
+from . import _data, _sparse
 from ._command import InputError, Json, warn
 from ._data import Data
 from ._draft import SMALL_ROWS, column_of
@@ -25,6 +26,7 @@ LABEL, WEIGHT = "fathom_label", "fathom_weight"
 NAME_BYTES = 128  # the longest name of a field
 # Without a validation split, importance is measured on so many records, and on fewer if that would score more than so many values.
 PERMUTED_ROWS, PERMUTED_VALUES = 1000, 10_000_000
+LEAST_PROBABILITY = float(np.finfo(np.float32).smallest_subnormal) / 2  # it stands for one that was rounded to 0
 
 EvalSet = tuple[Data, ArrayLike] | Sequence[tuple[Data, ArrayLike]] | None
 
@@ -64,6 +66,8 @@ def _validation(X: Data, eval_set: Any, weights: Any) -> tuple[Data, ArrayLike, 
 
 
 class _Estimator(BaseEstimator):
+    _layout: _sparse.Layout | None = None  # that of a wide sparse matrix
+
     def __init__(
         self,
         *,
@@ -102,14 +106,23 @@ class _Estimator(BaseEstimator):
     def __sklearn_tags__(self) -> Any:
         tags = super().__sklearn_tags__()
         tags.input_tags.allow_nan = True
+        tags.input_tags.sparse = True
         return tags
 
     def _table(self, X: Data, *, reset: bool) -> pa.Table:
-        if hasattr(X, "columns"):
+        if reset:
+            self._layout = None
+        if hasattr(X, "columns") and not self._layout:
             table = _data.to_arrow(validate_data(self, X, reset=reset, skip_check_array=True))
         else:
-            X = validate_data(self, X, reset=reset, ensure_all_finite="allow-nan")
-            table = _data.to_arrow(dict(enumerate(X.T)))
+            X = validate_data(self, X, reset=reset, accept_sparse="csr", ensure_all_finite="allow-nan")
+            if reset and issparse(X) and X.shape[1] > _sparse.COLUMNS:
+                self._layout = _sparse.Layout.of(X)
+            if self._layout:
+                table = self._layout.table(X)
+                self._columns = table.column_names
+                return table
+            table = _data.to_arrow(dict(enumerate((X.toarray() if issparse(X) else X).T)))
         if reset:
             self._columns = _field_names(table.column_names if hasattr(self, "feature_names_in_") else [""] * table.num_columns)
         return table.rename_columns(self._columns)
@@ -155,6 +168,9 @@ class _Estimator(BaseEstimator):
             valid = self._split(self._table(valid_X, reset=False), valid_y, valid_weights, by_class)
             if weights is not None and valid_weights is None:  # calibrating on records without weights would undo them
                 settings = merged({"calibration": {"method": "none"}}, settings)
+        if self._layout:
+            types |= dict.fromkeys(self._layout.tags, "categorical")
+            settings = merged(self._layout.settings(), settings)
         weight = WEIGHT if any(given is not None for given in (weights, valid_weights, by_class)) else None
         names = dict(zip(getattr(self, "feature_names_in_", self._columns), self._columns, strict=True))
         types |= {names.get(name, name): kind for name, kind in (self.types or {}).items()}
@@ -167,7 +183,8 @@ class _Estimator(BaseEstimator):
         shares = dict.fromkeys(self._columns, 0.0)
         for path, loss in losses.items():
             shares[column_of(path, shares)] += max(loss, 0)
-        self.feature_importances_ = np.array(list(shares.values())) / (sum(shares.values()) or 1)
+        by_column = self._layout.spread(shares) if self._layout else np.array(list(shares.values()))
+        self.feature_importances_ = by_column / (by_column.sum() or 1)
         return self
 
     def _permuted(self, table: pa.Table) -> dict[str, float]:
@@ -285,6 +302,11 @@ class FathomClassifier(ClassifierMixin, _Estimator):
             return np.column_stack([1 - positive, positive])
         shares = np.column_stack([np.asarray(scores[f"{LABEL}={code}"], dtype=np.float64) for code in range(len(self.classes_))])
         return np.asarray(shares / shares.sum(axis=1, keepdims=True))  # in float32 they add up to 1 only roughly
+
+    def decision_function(self, X: Data) -> NDArray[np.float64]:
+        """Return the logit of the second class, or with more than two classes the logarithm of each one's probability."""
+        logs = np.log(np.maximum(self.predict_proba(X), LEAST_PROBABILITY))
+        return np.asarray(logs[:, 1] - logs[:, 0] if len(self.classes_) == 2 else logs)
 
     def predict(self, X: Data) -> NDArray[Any]:
         """Return the most probable class."""
