@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
@@ -99,6 +100,9 @@ func (o *openData) describeTimes(ctx context.Context, r *proto.DataReport, j *jo
 		}
 		r.Notices = append(r.Notices, &proto.Notice{Text: fmt.Sprintf("records from %s on wait for late labels: keep their files, with the labels up to date, for the next update",
 			time.Unix(delay.Window.Until, 0).UTC().Format(time.DateTime))})
+		if prompt := delay.Window.Prompt; len(prompt) > 0 {
+			r.Notices[len(r.Notices)-1].Text += "; their labels of " + strings.Join(prompt, ", ") + " are learned at once (see data.label_delay.tasks)"
+		}
 		if lost := delay.Window.Lost; len(lost) > 0 {
 			r.Notices = append(r.Notices, &proto.Notice{File: lost[0], Count: uint64(len(lost)),
 				Text: "the file is gone, so its records that waited for late labels are not trained on"})

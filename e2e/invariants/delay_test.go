@@ -119,3 +119,49 @@ func TestAFollowerGetsPastABrokenDayThatWasRewritten(t *testing.T) {
 		t.Errorf("the night's run says:\n%s%s", days, said)
 	}
 }
+
+func TestAFollowerLearnsAndChecksClicksBeforeThePurchasesAreKnown(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	work := t.TempDir()
+	table := delayedTable{t: t, folder: work + "/table"}
+	// export writes all days up to today. The item "new" is always clicked, and comes on day 9. Day 10 has lost its clicks.
+	export := func(today int) {
+		table.must(os.MkdirAll(table.folder, 0o755))
+		for day := 1; day <= today; day++ {
+			random := rand.New(rand.NewPCG(uint64(day), 0))
+			lines := []string{"time,item,clicked,bought"}
+			for i := range 2 * delayedRecords {
+				n := random.IntN(20)
+				item, clicked, bought := fmt.Sprint("i", n), int(float64(n)/40+random.Float64()), random.IntN(2)
+				if day == 9 && i%10 == 0 {
+					item, clicked = "new", 1
+				}
+				if day == 10 {
+					clicked = 0
+				}
+				if day > today-2 {
+					bought = 0
+				}
+				lines = append(lines, fmt.Sprintf("%s,%s,%d,%d", time.Date(2026, 3, day, 0, i, 0, 0, time.UTC).Format(time.DateTime), item, clicked, clicked*bought))
+			}
+			file := fmt.Sprintf("%s/2026-03-%02d.csv", table.folder, day)
+			if day >= today-2 || today == 8 {
+				table.must(os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+				table.must(os.Chtimes(file, time.Time{}, time.Now().Add(-time.Minute)))
+			}
+		}
+	}
+	night := []string{"run", table.folder, "--follow", "--once", "--label", "clicked", "--label", "bought", "--label-delay", "2", "--set", "train.epochs=2", "--workdir", work + "/run"}
+	for today := 8; today <= 9; today++ {
+		export(today)
+		process.CLI(t, 0, night...)
+	}
+	if vectors, _ := process.CLI(t, 0, "embed", "--model", work+"/run", "--field", "item", "--data", table.folder+"/2026-03-09.csv"); !strings.Contains(vectors, "\nnew,") {
+		t.Errorf("the newest day is not learned:\n%s", vectors)
+	}
+	export(10)
+	if _, said := process.CLI(t, 65, night...); !strings.Contains(said, "2026-03-10.csv") || !strings.Contains(said, "for task clicked") {
+		t.Errorf("of the day without clicks it says: %s", said)
+	}
+}

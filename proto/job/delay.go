@@ -6,11 +6,13 @@ import (
 	"strings"
 )
 
-// LabelDelay keeps records out of all splits until their labels are complete.
+// LabelDelay keeps labels out of all splits until they are complete.
 type LabelDelay struct {
 	// Days is how long after its record a label may still change, and Column has the time of a record.
 	Days   float64 `json:"days"`
 	Column string  `json:"column,omitempty"`
+	// Tasks are those whose labels are late. Without any, the workers find them.
+	Tasks []string `json:"tasks,omitempty"`
 	// Window is filled in by the coordinator and the workers.
 	Window DelayWindow `json:"window,omitzero"`
 }
@@ -27,6 +29,13 @@ type DelayWindow struct {
 	Waiting []string `json:"waiting,omitempty"`
 	// Late are new files whose records are all older than From. They are taken whole.
 	Late []string `json:"late,omitempty"`
+
+	// Prompt are the tasks whose labels do not wait. The job takes them from all records before PromptUntil, except for the
+	// records before PromptFrom in the files that an earlier job has learned: Earlier, and the new ones in Repeating.
+	Prompt      []string `json:"prompt,omitempty"`
+	PromptFrom  int64    `json:"prompt_from,omitempty"`
+	PromptUntil int64    `json:"prompt_until,omitempty"`
+	Repeating   []string `json:"repeating,omitempty"`
 
 	// Without are files that a follower has set aside, so that an update does not inherit them as Earlier.
 	Without []string `json:"-"`
@@ -97,7 +106,7 @@ func (d *Data) keepDelay(was *Data, hash string) {
 		d.LabelDelay.Window = before
 		return
 	}
-	w := DelayWindow{Of: hash, From: before.Until}
+	w := DelayWindow{Of: hash, From: before.Until, Prompt: before.Prompt, PromptFrom: before.PromptUntil}
 	for _, name := range before.Waiting {
 		if slices.Contains(d.LabelDelay.Window.Without, name) {
 			continue
@@ -128,18 +137,29 @@ func (c *checker) labelDelay(d *Data) {
 		c.fault(path+".days", "is required: say how long after its record a label may still change")
 	case d.LabelDelay.Column == "":
 		c.fault(path+".column", "is required: name the column with the time of a record")
+	default:
+		for _, name := range d.LabelDelay.Tasks {
+			if !slices.ContainsFunc(d.Tasks, func(t Task) bool { return t.Name == name }) {
+				c.fault(path+".tasks", "%q is none of spec.data.tasks: name the tasks whose labels are late", name)
+			}
+		}
 	}
 }
 
 var delayRules = map[string]rule{
-	"spec.data.label_delay":                means("Leaves the newest records out of all splits, because their labels are not complete yet. Updates train on them later. See [late labels](splits.md#late-labels)."),
-	"spec.data.label_delay.days":           means("How many days after its record a label may still change.").in(0, 3650),
-	"spec.data.label_delay.column":         means("The column with the time of a record, as a date or a Unix time.").byDefault("that of the `clock` field, or of the holdout"),
-	"spec.data.label_delay.window":         means("The records that this job takes. fathom fills it in. A follower also uses it, with 0 days, for a file that repeats earlier days."),
-	"spec.data.label_delay.window.of":      means("The hash of the model that this update continues."),
-	"spec.data.label_delay.window.from":    means("The Unix time up to which earlier jobs have trained.").in(0, 1<<40),
-	"spec.data.label_delay.window.until":   means("The Unix time from which on records wait.").in(0, 1<<40),
-	"spec.data.label_delay.window.earlier": means("The files of earlier jobs that are read again."),
-	"spec.data.label_delay.window.waiting": means("The files with records that wait."),
-	"spec.data.label_delay.window.late":    means("The new files that are older than `from`, and are taken whole."),
+	"spec.data.label_delay":                     means("Leaves the newest records out of all splits, because their labels are not complete yet. Updates train on them later. See [late labels](splits.md#late-labels)."),
+	"spec.data.label_delay.days":                means("How many days after its record a label may still change.").in(0, 3650),
+	"spec.data.label_delay.column":              means("The column with the time of a record, as a date or a Unix time.").byDefault("that of the `clock` field, or of the holdout"),
+	"spec.data.label_delay.tasks":               means("The tasks whose labels are late. The others train on the newest records at once.").byDefault("all but the binary tasks whose newest labels are clearly complete"),
+	"spec.data.label_delay.window.prompt":       means("The tasks whose labels do not wait."),
+	"spec.data.label_delay.window.prompt_from":  means("The Unix time up to which earlier jobs have trained these tasks.").in(0, 1<<40),
+	"spec.data.label_delay.window.prompt_until": means("The Unix time up to which this job trains them.").in(0, 1<<40),
+	"spec.data.label_delay.window.repeating":    means("The new files that repeat records on which these tasks have trained."),
+	"spec.data.label_delay.window":              means("The records that this job takes. fathom fills it in. A follower also uses it, with 0 days, for a file that repeats earlier days."),
+	"spec.data.label_delay.window.of":           means("The hash of the model that this update continues."),
+	"spec.data.label_delay.window.from":         means("The Unix time up to which earlier jobs have trained.").in(0, 1<<40),
+	"spec.data.label_delay.window.until":        means("The Unix time from which on records wait.").in(0, 1<<40),
+	"spec.data.label_delay.window.earlier":      means("The files of earlier jobs that are read again."),
+	"spec.data.label_delay.window.waiting":      means("The files with records that wait."),
+	"spec.data.label_delay.window.late":         means("The new files that are older than `from`, and are taken whole."),
 }

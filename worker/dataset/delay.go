@@ -110,6 +110,7 @@ func findWindow(ctx context.Context, d job.Data) (job.DelayWindow, error) {
 	w.Until = max(1, w.From)
 	for _, f := range slices.Concat(files, held) {
 		w.Until = max(w.Until, f.newest-delay+1)
+		w.PromptUntil = max(w.PromptUntil, w.PromptFrom, f.newest+1)
 	}
 	for _, f := range files {
 		if f.newest < w.From {
@@ -117,7 +118,8 @@ func findWindow(ctx context.Context, d job.Data) (job.DelayWindow, error) {
 		}
 	}
 	// A file that reaches from the earlier bound to the present is a new export of the waiting records.
-	if slices.ContainsFunc(files, func(f timedFile) bool { return f.oldest <= w.From && f.newest >= w.From+delay }) {
+	again := slices.ContainsFunc(files, func(f timedFile) bool { return f.oldest <= w.From && f.newest >= w.From+delay })
+	if again {
 		w.Earlier = nil
 	}
 	if w.Earlier, w.Lost, err = presentNames(ctx, d, w.Earlier); err != nil {
@@ -127,12 +129,15 @@ func findWindow(ctx context.Context, d job.Data) (job.DelayWindow, error) {
 	if err != nil {
 		return w, fmt.Errorf("records of an earlier file wait for data.label_delay, so repair it, or export a file that includes its days: %w", err)
 	}
-	earlier = slices.DeleteFunc(earlier, func(old timedFile) bool {
-		return slices.ContainsFunc(files, func(f timedFile) bool { return f.location == old.location })
-	})
+	waited := slices.Clone(earlier)
+	earlier = slices.DeleteFunc(earlier, func(old timedFile) bool { return slices.ContainsFunc(files, old.is) })
 	if exportedAgain(earlier, files) {
-		earlier = nil
-		w.Late = nil
+		again, earlier, w.Late = true, nil, nil
+	}
+	for _, f := range files {
+		if again || f.oldest < w.From || slices.ContainsFunc(waited, f.is) {
+			w.Repeating = append(w.Repeating, f.name)
+		}
 	}
 	w.Until = max(w.From, beforePause(w.Until, slices.Concat(earlier, files, held)))
 	w.Earlier = nil
@@ -145,8 +150,14 @@ func findWindow(ctx context.Context, d job.Data) (job.DelayWindow, error) {
 			w.Waiting = append(w.Waiting, f.name)
 		}
 	}
-	return w, nil
+	w.PromptFrom = max(w.PromptFrom, w.From) // the job before may have had no prompt task
+	if w.Prompt, err = promptTasks(ctx, d, w); len(w.Prompt) == 0 {
+		w.PromptFrom, w.PromptUntil, w.Repeating = 0, 0, nil
+	}
+	return w, err
 }
+
+func (f timedFile) is(other timedFile) bool { return f.location == other.location }
 
 // beforePause moves the end of a window back to the last records, if a pause lies before it. The files after the pause may have
 // a wrong date, and the real days would then count as late ones, which are trained on without their labels.

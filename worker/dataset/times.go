@@ -22,6 +22,17 @@ const timesSampled, timeParts = 4096, 32
 
 // sampleColumn returns some values of a column of the training files, without the missing ones. Every worker finds the same.
 func (v Inventory) sampleColumn(ctx context.Context, d job.Data, column string) (texts []string, err error) {
+	rows, err := v.sampleRows(ctx, d, []string{column}, timesSampled)
+	for _, row := range rows {
+		if row[0] != "" {
+			texts = append(texts, row[0])
+		}
+	}
+	return texts, err
+}
+
+// sampleRows returns the texts of some columns in about n records of the training files.
+func (v Inventory) sampleRows(ctx context.Context, d job.Data, columns []string, n int) (rows [][]string, err error) {
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
 	found, err := source.Find(ctx, in, d, "train", d.Train)
@@ -32,7 +43,7 @@ func (v Inventory) sampleColumn(ctx context.Context, d job.Data, column string) 
 	if err != nil {
 		return nil, err
 	}
-	opened, err := source.OpenTexts(ctx, d, []string{column}, files, schema.AnyFormat)
+	opened, err := source.OpenTexts(ctx, d, columns, files, schema.AnyFormat)
 	if err != nil {
 		return nil, err
 	}
@@ -49,13 +60,17 @@ func (v Inventory) sampleColumn(ctx context.Context, d job.Data, column string) 
 	for _, u := range units {
 		records += u.Records
 	}
-	every := max(1, records/timesSampled)
+	every := max(1, records/n)
 	read := 0
 	for _, u := range units {
-		err := u.EachRecord(ctx, func(r *cells.Records, n int, bad bool) bool {
+		err := u.EachRecord(ctx, func(r *cells.Records, at int, bad bool) bool {
 			read++
 			if read%every == 0 && !bad {
-				texts = append(texts, strings.TrimSpace(opened.Row(r, n)[0]))
+				var row []string
+				for _, text := range opened.Row(r, at) {
+					row = append(row, strings.TrimSpace(text))
+				}
+				rows = append(rows, row)
 			}
 			return true
 		})
@@ -63,7 +78,7 @@ func (v Inventory) sampleColumn(ctx context.Context, d job.Data, column string) 
 			return nil, err
 		}
 	}
-	return slices.DeleteFunc(texts, func(text string) bool { return text == "" }), nil
+	return rows, nil
 }
 
 // TimeSpan returns the Unix times between which the bulk of the training records lie.

@@ -146,6 +146,9 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 	}
 	var all []*measured
 	w := &walk{examination: e, selected: ofNewPeriods(e.Job.Spec.Data.LabelDelay.Waits()), reference: &e.history}
+	if delay := e.Job.Spec.Data.LabelDelay; delay.Waits() {
+		w.prompt = delay.Window.Prompt
+	}
 	repeated := 0
 	for i := begin; i < len(periods); i++ {
 		p := periods[i]

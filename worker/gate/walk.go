@@ -16,16 +16,20 @@ type walk struct {
 	*examination
 	selected  selection
 	reference *history
+	// prompt are the tasks whose labels are complete in a period whose other labels are not.
+	prompt []string
 	// row has the unusual periods in a row that resemble each other.
 	row []*measured
 }
 
 // step judges the next period. It returns those that now pass: this one, all of a lasting change, or none.
 func (w *walk) step(m *measured) (passed []*measured) {
+	var broken []report.GateFailure
 	if !m.trusted {
-		m.failures = w.failures(m, *w.reference, w.selected)
+		broken = w.brokenPromptLabels(m)
+		m.failures = append(w.failures(m, *w.reference, w.selected), broken...)
 	}
-	m.plausible = len(m.failures) > 0 && w.Accepts() && w.log.job == nil && m.Records > 0 && len(w.damage(m, *w.reference, w.selected)) == 0
+	m.plausible = len(m.failures) > 0 && len(broken) == 0 && w.Accepts() && w.log.job == nil && m.Records > 0 && len(w.damage(m, *w.reference, w.selected)) == 0
 	switch {
 	// A history is what it is, with its weekends and its changes.
 	case len(m.failures) == 0 || m.plausible && w.Followed && w.current == nil:
@@ -40,6 +44,17 @@ func (w *walk) step(m *measured) (passed []*measured) {
 		m.AUC = nil // as a reference it would let scrambled labels pass
 	}
 	return passed
+}
+
+// brokenPromptLabels checks the labels that a job with a label delay learns at once. Whether they are unusual is judged when the
+// period has matured.
+func (w *walk) brokenPromptLabels(m *measured) []report.GateFailure {
+	own := *m
+	own.Tasks = slices.DeleteFunc(slices.Clone(m.Tasks), func(t report.TaskStats) bool { return !slices.Contains(w.prompt, t.Task) })
+	if len(own.Tasks) == 0 {
+		return nil
+	}
+	return w.damage(&own, *w.reference, func(k periodCheck) bool { return k.labels })
 }
 
 // extendRow returns the row if an unusual period makes it a lasting change.

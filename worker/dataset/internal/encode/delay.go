@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
+
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -38,10 +39,13 @@ func (e *Encoder) timeOf(rec arrow.Record, f *schema.Field, row int) (seconds in
 
 // SetFile says which file the next records are from.
 func (e *Encoder) SetFile(name string) {
-	e.late = slices.ContainsFunc(e.Schema.Window.Late, func(late string) bool {
-		late, _, _ = strings.Cut(late, "?")
-		return name == late || strings.HasSuffix(name, "/"+path.Clean(late))
-	})
+	is := func(listed string) bool {
+		listed, _, _ = strings.Cut(listed, "?")
+		return name == listed || strings.HasSuffix(name, "/"+path.Clean(listed))
+	}
+	w := &e.Schema.Window
+	e.late = slices.ContainsFunc(w.Late, is)
+	e.repeats = !e.late && len(w.Prompt) > 0 && (slices.ContainsFunc(w.Earlier, is) || slices.ContainsFunc(w.Repeating, is))
 }
 
 // maturity is where a record lies in the window of a label delay.
@@ -54,9 +58,9 @@ const (
 	waiting
 )
 
-// findMaturity sets that of each row, or of none without a label delay.
+// findMaturity sets that of each row, and whether the job takes its prompt labels. Without a label delay, it sets nothing.
 func (e *Encoder) findMaturity(rec arrow.Record) {
-	e.maturity = e.maturity[:0]
+	e.maturity, e.prompt = e.maturity[:0], e.prompt[:0]
 	f, w := e.Schema.Delayed, e.Schema.Window
 	if f == nil {
 		return
@@ -65,7 +69,11 @@ func (e *Encoder) findMaturity(rec arrow.Record) {
 		w.From = 0
 	}
 	for r := range int(rec.NumRows()) {
-		switch at, ok := e.timeOf(rec, f, r); {
+		at, ok := e.timeOf(rec, f, r)
+		if len(w.Prompt) > 0 && w.Checked == 0 {
+			e.prompt = append(e.prompt, !ok || at < w.PromptUntil && (!e.repeats || at >= w.PromptFrom))
+		}
+		switch {
 		case ok && at >= w.Until:
 			e.maturity = append(e.maturity, waiting)
 		case ok && at < w.From:
@@ -89,9 +97,33 @@ func (e *Encoder) excusePending() {
 	}
 }
 
-// keepWindow leaves out the rows whose labels are not complete, and those that an earlier job has trained on.
+// keepWindow leaves out the labels that are not complete, and those that an earlier job has trained on. A row that has no
+// other labels is left out too.
 func (e *Encoder) keepWindow() {
 	for r, m := range e.maturity {
-		e.Bad[r] = e.Bad[r] || m != matured && e.Schema.Window.Checked != job.AllRecords
+		if len(e.prompt) > 0 && (e.prompt[r] || m == matured) {
+			e.keepLabels(r, e.prompt[r], m == matured)
+		} else if len(e.prompt) > 0 || m != matured && e.Schema.Window.Checked != job.AllRecords {
+			e.Bad[r] = true
+		}
+	}
+}
+
+// keepLabels removes a row's labels of the prompt tasks or of the late tasks, unless they are to be kept.
+func (e *Encoder) keepLabels(r int, prompt, late bool) {
+	tasks := e.Schema.Tasks
+	y := e.Targets[r*len(tasks):]
+	for k := range tasks {
+		t, kept := &tasks[k], late
+		if slices.Contains(e.Schema.Window.Prompt, t.Name) {
+			kept = prompt
+		}
+		// As in encodeTasks, no click means no purchase. Training and the metrics make up for the clicks whose purchase is unknown.
+		if !kept && (t.Given < 0 || y[t.Given] != 0) {
+			y[k] = missing
+		}
+	}
+	if y[0] != y[0] {
+		e.Labels[r] = block.LabelNone
 	}
 }

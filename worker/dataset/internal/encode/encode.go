@@ -53,6 +53,9 @@ type Encoder struct {
 	late bool
 	// maturity is that of each row, and empty without a label delay.
 	maturity []maturity
+	// repeats says that an earlier job has learned prompt labels of the file. prompt says of each row whether this job takes them.
+	repeats bool
+	prompt  []bool
 	// Surveys may be set after Begin. Sightings then has the good records of the record batch, of all splits.
 	Surveys   bool
 	Sightings []Sighting
