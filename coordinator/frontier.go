@@ -108,7 +108,7 @@ func (l *leader) tendFrontier(ctx context.Context) {
 				compute := frontier.Divide(m, func(all []frontier.Task) error { return l.share(s, team, all) })
 				f, err := frontier.SearchAhead(j, frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: s.hash}.Scorer(ctx, compute), 0, team.Expect)
 				if err == nil {
-					found, err = json.Marshal(f.Brief())
+					found, err = json.Marshal(f.Brief(frontier.StatusFields))
 				}
 				return err
 			})

@@ -104,6 +104,24 @@ func (p *Plan) Holders(field int) (tables []int, comeAndGo bool) {
 	return tables, comeAndGo || p.Budgeted
 }
 
+// Dimensions returns the places of the model's embedding that a field fills, ascending. The others are always zero.
+func (p *Plan) Dimensions(field int) (dims []int) {
+	column := slices.IndexFunc(p.Columns, onlyEmbedding)
+	if column < 0 {
+		return nil
+	}
+	for _, part := range p.Fields[field] {
+		if dims = append(dims, part.Dims...); len(part.Dims) > 0 {
+			continue
+		}
+		for i := range part.Pieces[column].Width {
+			dims = append(dims, part.Pieces[column].At+i)
+		}
+	}
+	slices.Sort(dims)
+	return slices.Compact(dims)
+}
+
 // Part is what one occurrence of a field's key reads from one table.
 type Part struct {
 	Table int

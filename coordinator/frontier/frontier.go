@@ -143,15 +143,15 @@ type Frontier struct {
 	Candidates int `json:"candidates"`
 }
 
-// briefFields bounds the fields that a brief frontier lists.
-const briefFields = 256
+// StatusFields bounds the fields that a frontier lists in a job's status.
+const StatusFields = 256
 
-// Brief returns the frontier with the fields of only the full and the chosen model, and with the metrics of only the chosen one,
-// so that it fits into a job's status.
-func (f Frontier) Brief() *Frontier {
+// Brief returns the frontier with the fields of only the full and the chosen model, and with the metrics of only the chosen one.
+// A model with more than fieldsMax fields lists none.
+func (f Frontier) Brief(fieldsMax int) *Frontier {
 	f.Points = slices.Clone(f.Points)
 	for i := range f.Points {
-		if p := &f.Points[i]; i > 0 && i+1 != f.Chosen || f.Points[0].FieldCount > briefFields {
+		if p := &f.Points[i]; i > 0 && i+1 != f.Chosen || f.Points[0].FieldCount > fieldsMax {
 			p.Fields = nil
 		}
 		if i+1 != f.Chosen {

@@ -311,10 +311,7 @@ func (m *full) estimate() (p frontier.Point, err error) {
 // describe adds what the model's artifact has to its point.
 func (m *full) describe(p *frontier.Point, written *artifact.Manifest) (err error) {
 	for i, f := range m.Job.Spec.Data.ResolvedFields() {
-		kept := frontier.Field{Name: f.Name}
-		for _, part := range m.Plan.Fields[i] {
-			kept.Dimension = max(kept.Dimension, m.Plan.Tables[part.Table].EmbeddingWidth())
-		}
+		kept := frontier.Field{Name: f.Name, Dimension: len(m.Plan.Dimensions(i))}
 		tables, _ := m.Plan.Holders(i)
 		for _, t := range tables {
 			kept.Rows, kept.Bytes = max(kept.Rows, written.Tables[t].Rows), kept.Bytes+written.Tables[t].File.Bytes

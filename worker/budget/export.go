@@ -84,7 +84,7 @@ func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Optio
 				return fault.Input(noPoint(f, *b))
 			}
 			if o.Found != nil {
-				o.Found(f.Brief())
+				o.Found(f.Brief(math.MaxInt))
 			}
 			if p := f.Points[f.Chosen-1]; p.Refused != "" {
 				return fault.Input(fmt.Errorf("point %d cannot be exported, because %s: name another one", f.Chosen, p.Refused))

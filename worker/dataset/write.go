@@ -96,7 +96,10 @@ func create(path string, write func(io.WriteSeeker) error) (err error) {
 }
 
 // NewParquetFile begins a Parquet file with a row group for each batch. Closing it leaves w open.
-func NewParquetFile(w io.Writer, s *arrow.Schema) RecordWriter { return parquet.NewWriter(w, s) }
+// The plain columns of lists get no dictionary.
+func NewParquetFile(w io.Writer, s *arrow.Schema, plain ...string) RecordWriter {
+	return parquet.NewWriter(w, s, plain...)
+}
 
 func newParquetWriter(w io.WriteSeeker, s *arrow.Schema) (RecordWriter, error) {
 	return NewParquetFile(w, s), nil

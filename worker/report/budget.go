@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // Budget compares a model that was fitted into a serving budget with the full one. The model's manifest has it.
@@ -46,9 +47,11 @@ type BudgetTable struct {
 	Rows  int64  `json:"rows"`
 	Kept  int64  `json:"kept"`
 	Bytes int64  `json:"bytes"`
-	// Width is the most numbers that a row has, and Bits what the numbers of a row take on average.
-	Width int     `json:"width"`
-	Bits  float32 `json:"bits"`
+	// Width is the dimension of its embeddings. Components is the most numbers that a row is stored with, and Bits what those take
+	// on average. A manifest has the components as its width, which BudgetOf corrects.
+	Width      int     `json:"width"`
+	Components int     `json:"components,omitempty"`
+	Bits       float32 `json:"bits"`
 	// FalseMatches is the probability that a value without a row reads that of another.
 	FalseMatches float32 `json:"false_match_rate"`
 	LeftOut      string  `json:"left_out,omitempty"`
@@ -86,6 +89,11 @@ func SizesOf(m *artifact.Manifest) BudgetModel {
 func BudgetOf(m *artifact.Manifest) (b *Budget, err error) {
 	if len(m.Budget) > 0 {
 		err = json.Unmarshal(m.Budget, &b)
+	}
+	for i := 0; b != nil && i < min(len(b.Tables), len(m.Tables)); i++ {
+		t := &b.Tables[i]
+		t.Components = t.Width
+		_, t.Width = trained.VectorIn(m.Tables[i].Schema)
 	}
 	return b, err
 }
@@ -166,7 +174,7 @@ func precise(format string, m Measure) string {
 // tableRows lists the largest tables.
 func (b *Budget) tableRows() [][]string {
 	const most, nameWidth = 20, 60
-	rows := [][]string{{"largest tables", "rows", "kept", "width", "bits a row", "size"}}
+	rows := [][]string{{"largest tables", "rows", "kept", "dimension", "bits a row", "size"}}
 	sorted := slices.SortedStableFunc(slices.Values(b.Tables), func(x, y BudgetTable) int { return cmp.Compare(y.Bytes, x.Bytes) })
 	for _, t := range sorted[:min(most, len(sorted))] {
 		rows = append(rows, []string{show.Clip(text.Line(t.Name), nameWidth), show.Grouped(t.Rows), show.Grouped(t.Kept), fmt.Sprint(t.Width),

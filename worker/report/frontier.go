@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -19,7 +20,11 @@ func frontierLines(f *frontier.Frontier, fields int) (lines []string) {
 	if f == nil {
 		return nil
 	}
-	if rows := keptRows(f, 24); len(rows) > 1 {
+	nameWidth := 24
+	if fields > FieldsInSummary { // the names are to be copied
+		nameWidth = math.MaxInt
+	}
+	if rows := keptRows(f, nameWidth); len(rows) > 1 {
 		lines = append([]string{""}, show.Columns("lrrrr", rows[:1+min(len(rows)-1, fields)])...)
 	}
 	lines = slices.Concat(lines, []string{""}, show.Columns("lrrrrrr", frontierRows(f)))
@@ -65,20 +70,51 @@ func frontierNote(f *frontier.Frontier) string {
 		"To get another point, run fathom export --model RUN --point N --out DIR.", exported, scored)
 }
 
-// keptRows lists what each field has in the chosen point, the largest first.
-func keptRows(f *frontier.Frontier, nameWidth int) [][]string {
-	if f.Chosen < 2 {
+// ChosenField is what a search has left of a field. With the dimension 0 it has only a first-order weight, unless it is removed.
+type ChosenField struct {
+	Name          string `json:"name"`
+	Dimension     int    `json:"dimension"`
+	FullDimension int    `json:"full_dimension"`
+	Removed       bool   `json:"removed"`
+	Rows          int64  `json:"rows"`
+	Kept          int64  `json:"kept"`
+	Bytes         int64  `json:"bytes,omitempty"`
+}
+
+// ChosenFields returns every field of a job with a serving budget or a search, in the order of the job.
+func (r *Result) ChosenFields() []ChosenField {
+	all := chosenFields(r.Frontier)
+	if r.Search == nil || r.Search.Best == nil || len(all) > 0 {
+		return all
+	}
+	for _, f := range r.Search.Fields {
+		all = append(all, ChosenField{Name: f.Name, Dimension: f.Width, FullDimension: f.Full, Rows: f.Rows, Kept: f.Kept, Bytes: f.Bytes})
+	}
+	return all
+}
+
+// chosenFields compares the chosen point of a frontier, which may be nil, with the full model.
+func chosenFields(f *frontier.Frontier) (all []ChosenField) {
+	if f == nil || f.Chosen == 0 {
 		return nil
 	}
 	kept := map[string]frontier.Field{}
 	for _, field := range f.Points[f.Chosen-1].Fields {
 		kept[field.Name] = field
 	}
-	rows := [][]string{{"largest fields", "dimension", "rows", "kept", "size"}}
-	for _, was := range slices.SortedStableFunc(slices.Values(f.Points[0].Fields), func(a, b frontier.Field) int { return cmp.Compare(kept[b.Name].Bytes, kept[a.Name].Bytes) }) {
+	for _, was := range f.Points[0].Fields {
 		is, used := kept[was.Name]
-		row := []string{show.Clip(text.Line(was.Name), nameWidth), fmt.Sprint(is.Dimension), show.Grouped(was.Rows), show.Grouped(is.Rows), show.Bytes(is.Bytes)}
-		if !used {
+		all = append(all, ChosenField{Name: was.Name, Dimension: is.Dimension, FullDimension: was.Dimension, Removed: !used, Rows: was.Rows, Kept: is.Rows, Bytes: is.Bytes})
+	}
+	return all
+}
+
+// keptRows lists what each field has in the chosen point, the largest first.
+func keptRows(f *frontier.Frontier, nameWidth int) [][]string {
+	rows := [][]string{{"fields by size", "dimension", "rows", "kept", "size"}}
+	for _, is := range slices.SortedStableFunc(slices.Values(chosenFields(f)), func(a, b ChosenField) int { return cmp.Compare(b.Bytes, a.Bytes) }) {
+		row := []string{show.Clip(text.Line(is.Name), nameWidth), fmt.Sprint(is.Dimension), show.Grouped(is.Rows), show.Grouped(is.Kept), show.Bytes(is.Bytes)}
+		if is.Removed {
 			row[1] = "removed"
 		}
 		rows = append(rows, row)

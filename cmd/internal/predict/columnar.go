@@ -11,7 +11,6 @@ import (
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -51,11 +50,7 @@ func newColumnar(to io.Writer, format string, names []string, numbers int, copie
 	}
 	schema := arrow.NewSchema(fields, nil)
 	t := &columnar{head: head, kept: copier, group: array.NewRecordBuilder(memory.DefaultAllocator, schema)}
-	if format == "arrow" {
-		t.file, err = artifact.NewArrowFile(to, schema)
-	} else {
-		t.file = dataset.NewParquetFile(to, schema)
-	}
+	t.file, err = newRecordWriter(to, format, schema)
 	return t, err
 }
 

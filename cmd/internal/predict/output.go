@@ -14,21 +14,22 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // output is what a thread has prepared of a piece of records, until it is their turn to be written.
 type output struct {
 	text []byte
-	// ids and vectors are for an Arrow file.
+	// ends has where the line of each vector ends in text.
+	ends []int
+	// ids and vectors are for an Arrow or Parquet file.
 	ids     []string
 	vectors [][]float32
 }
 
 // reset empties it, and keeps its memory.
 func (o *output) reset() {
-	*o = output{text: o.text[:0], ids: o.ids[:0], vectors: o.vectors[:0]}
+	*o = output{text: o.text[:0], ends: o.ends[:0], ids: o.ids[:0], vectors: o.vectors[:0]}
 }
 
 func (o *output) writeText(to *bufio.Writer) error {
@@ -64,7 +65,7 @@ type vectorFile struct {
 	// id names the first column.
 	format, id string
 	formulas   Formulas
-	arrow      vectorWriter // nil for text
+	table      vectorWriter // nil for text
 }
 
 // vectorWriter writes an id with its vector.
@@ -76,8 +77,8 @@ type vectorWriter interface {
 // begin writes what comes before the vectors.
 func (w *vectorFile) begin(width int) (err error) {
 	switch w.format {
-	case "arrow":
-		w.arrow, err = artifact.NewVectors(w.to, arrow.Field{Name: w.id, Type: arrow.BinaryTypes.String}, width)
+	case "arrow", "parquet":
+		w.table, err = newVectorTable(w.to, w.format, arrow.Field{Name: w.id, Type: arrow.BinaryTypes.String}, width)
 		return err
 	case "json":
 		return nil
@@ -93,7 +94,7 @@ func (w *vectorFile) begin(width int) (err error) {
 // add adds a vector to the output of a piece. Several goroutines may call it.
 func (w *vectorFile) add(o *output, id string, vector []float32) error {
 	switch w.format {
-	case "arrow":
+	case "arrow", "parquet":
 		o.ids, o.vectors = append(o.ids, id), append(o.vectors, slices.Clone(vector))
 	case "json":
 		line, err := json.Marshal(map[string]any{w.id: id, "vector": vector})
@@ -108,50 +109,61 @@ func (w *vectorFile) add(o *output, id string, vector []float32) error {
 		}
 		o.text = append(o.text, '\n')
 	}
+	o.ends = append(o.ends, len(o.text))
 	return nil
 }
 
 // write writes the output of the next piece.
 func (w *vectorFile) write(o *output) error {
-	if w.arrow == nil {
-		return o.writeText(w.to)
-	}
-	for i, id := range o.ids {
-		if err := w.arrow.Add(id, o.vectors[i]); err != nil {
+	for i := range o.ends {
+		if err := w.writeOne(o, i); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// writeOne writes the i-th vector of an output.
+func (w *vectorFile) writeOne(o *output, i int) error {
+	if w.table != nil {
+		return w.table.Add(o.ids[i], o.vectors[i])
+	}
+	begin := 0
+	if i > 0 {
+		begin = o.ends[i-1]
+	}
+	_, err := w.to.Write(o.text[begin:o.ends[i]])
+	return err
+}
+
 func (w *vectorFile) close() (err error) {
-	if w.arrow != nil {
-		err = w.arrow.Close()
+	if w.table != nil {
+		err = w.table.Close()
 	}
 	return cmp.Or(err, w.to.Flush())
 }
 
-// keptVectors is an Arrow file with a vector for every record. It takes the ids from the data, so that they keep their type.
+// keptVectors is an Arrow or Parquet file with a vector for every record. It takes the ids from the data, so that they keep their type.
 type keptVectors struct {
-	file *artifact.Vectors
+	file *vectorTable
 	ids  *dataset.Copier
 }
 
-func newKeptVectors(ctx context.Context, to *bufio.Writer, d job.Data, id string, width int) (w keptVectors, err error) {
+func newKeptVectors(ctx context.Context, to *bufio.Writer, format string, d job.Data, id string, width int) (w keptVectors, err error) {
 	if w.ids, err = dataset.NewCopier(ctx, d, []string{id}); err != nil {
 		return w, err
 	}
-	if w.file, err = artifact.NewVectors(to, w.ids.Fields[0], width); err != nil {
+	if w.file, err = newVectorTable(to, format, w.ids.Fields[0], width); err != nil {
 		w.ids.Close()
 	}
 	return w, err
 }
 
 func (w keptVectors) Add(_ string, vector []float32) error {
-	if _, err := w.ids.Next(w.file.IDs()); err != nil {
+	if _, err := w.ids.Next(w.file.ids()); err != nil {
 		return err
 	}
-	return w.file.AddVector(vector)
+	return w.file.addVector(vector)
 }
 
 func (w keptVectors) Close() error {

@@ -142,7 +142,7 @@ const recordColumn = "record"
 // WriteVectors writes those of the user's tower, or of the item's. At most one column can be kept.
 func (r *Retrieval) WriteVectors(ctx context.Context, to *bufio.Writer, item bool) (err error) {
 	d, width, at := r.Model.Data, r.Model.Head.Logits/2, 0
-	typed := r.Format == "arrow" && len(r.Keep) > 0
+	typed := (r.Format == "arrow" || r.Format == "parquet") && len(r.Keep) > 0
 	columns, err := r.towerColumns(ctx, d.TowerColumns(item))
 	if err != nil {
 		return err
@@ -161,7 +161,7 @@ func (r *Retrieval) WriteVectors(ctx context.Context, to *bufio.Writer, item boo
 	}
 	w := &vectorFile{to: to, format: r.Format, id: append(r.Keep, recordColumn)[0], formulas: r.Formulas}
 	if typed {
-		w.arrow, err = newKeptVectors(ctx, to, r.Data, r.Keep[0], width)
+		w.table, err = newKeptVectors(ctx, to, r.Format, r.Data, r.Keep[0], width)
 	} else {
 		err = w.begin(width)
 	}

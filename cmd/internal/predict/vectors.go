@@ -11,12 +11,16 @@ import (
 	"iter"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/parallel"
+	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
@@ -26,7 +30,7 @@ type Vectors struct {
 	model  *artifact.Artifact
 	plan   embedding.Plan // of this field alone
 	column int            // the embedding's
-	width  int            // of a vector
+	dims   []int          // the places of that column that are written
 	source job.Data
 	field  string
 	data   *dataset.Set
@@ -38,9 +42,18 @@ type Vectors struct {
 	// Formulas escapes the values that are written as CSV.
 	Formulas Formulas
 
-	// Known values were written, Unknown ones left out: the model has no row of them.
+	// Rare is the name under which Write first writes the vector of the values without a row, or empty.
+	Rare string
+
+	// Known counts the values that were written, and Unknown the records whose value has no row.
 	Known, Unknown int64
+
+	// distinctMax bounds the distinct values that the model knows, and atOnce how many of them are remembered.
+	distinctMax, atOnce int64
 }
+
+// valuesAtOnce take about 200 MB.
+const valuesAtOnce = 1 << 23
 
 // NewVectors opens the files of d, which need only the column of the field.
 func NewVectors(ctx context.Context, of *artifact.Artifact, j *job.Job, d job.Data, field string, log *slog.Logger) (*Vectors, error) {
@@ -66,29 +79,39 @@ func NewVectors(ctx context.Context, of *artifact.Artifact, j *job.Job, d job.Da
 	if fields[at].Crossed() {
 		return nil, fmt.Errorf("field %s is a cross, which has no column of values to list: choose one of %v", field, fields[at].Cross)
 	}
-	v := &Vectors{model: of, plan: *plan.Only(at), source: d, field: field, reads: fields[at].Column}
+	v := &Vectors{model: of, plan: *plan.Only(at), source: d, field: field, reads: fields[at].Column, dims: plan.Dimensions(at), atOnce: valuesAtOnce}
 	v.column = slices.IndexFunc(plan.Columns, func(c model.Column) bool { return c.Name == model.Embedding })
-	if v.column < 0 || len(plan.Fields[at]) == 0 {
-		return nil, fmt.Errorf("field %s has no embedding in this model", field)
+	if len(v.dims) == 0 {
+		return nil, fmt.Errorf("field %s has no embedding in this model: its dimension is 0", field)
 	}
-	v.width = plan.Columns[v.column].Width
 	if own := fields[at].Vectors; own != nil {
-		v.width = own.Width // as long as they came in: the embedding may be wider
+		v.dims = v.dims[:min(len(v.dims), own.Width)] // as long as they came in: the embedding may be wider
 	}
 	d.Fields, d.Dense = fields[at:at+1], nil
 	d.Fields[0].ScoringValue = "" // every value has its own embedding
 	if v.data, err = dataset.OpenScoring(ctx, d, "test", log); err != nil {
 		return nil, err
 	}
+	records, _ := v.data.Split("test") // OpenScoring has opened it
+	v.distinctMax = records.Rows()
+	if f := d.Fields[0]; f.Type == "categorical" && f.Separator == "" && !v.hashed() { // else many texts may read one row
+		v.distinctMax = min(v.distinctMax, of.Manifest.Tables[plan.Fields[at][0].Table].Rows)
+	}
 	return v, nil
 }
+
+// hashed reports whether the values of the field share rows.
+func (v *Vectors) hashed() bool { return v.plan.Fields[0][0].Key.Buckets > 0 }
 
 // Turn makes Write write vectors that turn was applied to, which are as wide as the model has them. Several goroutines
 // call it at once.
 func (v *Vectors) Turn(width int, turn func(vector []float32)) error {
-	v.width = v.plan.Columns[v.column].Width
-	if width != v.width {
-		return fmt.Errorf("the vectors of field %s have %d dimensions, those in common have %d", v.field, v.width, width)
+	if own := v.plan.Columns[v.column].Width; width != own {
+		return fmt.Errorf("the vectors of field %s have %d dimensions, those in common have %d", v.field, own, width)
+	}
+	v.dims = make([]int, width)
+	for i := range v.dims {
+		v.dims[i] = i
 	}
 	v.turn = turn
 	return nil
@@ -97,88 +120,153 @@ func (v *Vectors) Turn(width int, turn func(vector []float32)) error {
 // Close closes the data.
 func (v *Vectors) Close() error { return v.data.Close() }
 
-// Write writes a line or, as arrow, a row for every record whose value the model knows, in the order
-// of the files.
+// Write writes every value that the model knows once, with its vector.
 func (v *Vectors) Write(ctx context.Context, to *bufio.Writer, format string) error {
 	w := &vectorFile{to: to, format: format, id: v.field, formulas: v.Formulas}
-	if err := w.begin(v.width); err != nil {
+	if err := w.begin(len(v.dims)); err != nil {
 		return err
 	}
+	if v.Rare != "" {
+		if err := v.writeRare(ctx, w); err != nil {
+			return err
+		}
+	}
+	var unknown atomic.Int64
 	width := v.plan.Columns[v.column].Width
-	err := v.each(ctx, func(ctx context.Context, c *embedded) error {
+	err := v.distinct(ctx, func(ctx context.Context, c *embedded, choose func(int) bool) error {
 		vectors, known, err := v.gather(ctx, &c.Batch)
 		if err != nil {
 			return err
 		}
 		for i, has := range known {
-			if !has {
-				continue
+			if !has && c.firstPass {
+				unknown.Add(1)
 			}
-			c.found = append(c.found, c.values[i])
-			vector := vectors[i*width:][:v.width]
-			if v.turn != nil {
-				v.turn(vector)
-			}
-			if err := w.add(&c.output, c.values[i], vector); err != nil {
-				return err
+			if has && choose(i) {
+				if err := w.add(&c.output, c.values[i], v.written(vectors[i*width:][:width])); err != nil {
+					return err
+				}
 			}
 		}
 		return nil
-	}, func(c *embedded) error {
-		v.Known += int64(len(c.found))
-		v.Unknown += int64(c.N - len(c.found))
-		return w.write(&c.output)
+	}, func(c *embedded, i int) error {
+		if v.Known++; c.chosen[i] == v.Rare && v.Rare != "" {
+			return fault.Input(fmt.Errorf("--rare %s: the field has such a value: choose another name", v.Rare))
+		}
+		return w.writeOne(&c.output, i)
 	})
-	if err != nil {
+	if v.Unknown = unknown.Load(); err != nil {
 		return err
 	}
 	return w.close()
 }
 
+// written turns an embedding into the vector that is written, in place.
+func (v *Vectors) written(vector []float32) []float32 {
+	if v.turn != nil {
+		v.turn(vector)
+	}
+	for i, at := range v.dims {
+		vector[i] = vector[at]
+	}
+	return vector[:len(v.dims)]
+}
+
+// writeRare writes what the model reads for a key without a row. The short keys of a compact model match some keys by chance,
+// so it tries several.
+func (v *Vectors) writeRare(ctx context.Context, w *vectorFile) error {
+	b := dataset.Batch{N: 64, Fields: 1, Offsets: []int32{0}}
+	for i := range b.N {
+		b.Keys, b.Weights, b.Offsets = append(b.Keys, shard.Key(random.Mix(uint64(i+1)))), append(b.Weights, 1), append(b.Offsets, int32(i+1))
+	}
+	vectors, known, err := v.gather(ctx, &b)
+	if err != nil {
+		return err
+	}
+	at, width := slices.Index(known, false), v.plan.Columns[v.column].Width
+	if at < 0 || v.hashed() {
+		return fault.Input(fmt.Errorf("--rare: field %s is hashed, so its rare values share no single row", v.field))
+	}
+	var o output
+	if err := w.add(&o, v.Rare, v.written(vectors[at*width:][:width])); err != nil {
+		return err
+	}
+	return w.write(&o)
+}
+
 // WriteGone writes, as CSV, the values that an earlier model knows and this one does not, once each:
 // their rows have left. It returns their number.
-func (v *Vectors) WriteGone(ctx context.Context, to *bufio.Writer, before *Vectors) (int, error) {
+func (v *Vectors) WriteGone(ctx context.Context, to *bufio.Writer, before *Vectors) (gone int, err error) {
 	w := csv.NewWriter(to)
 	if err := w.Write([]string{v.Formulas.cell(v.field)}); err != nil {
 		return 0, err
 	}
-	gone := map[string]bool{}
-	err := v.each(ctx, func(ctx context.Context, c *embedded) error {
+	v.distinctMax = before.distinctMax
+	err = v.distinct(ctx, func(ctx context.Context, c *embedded, choose func(int) bool) error {
 		_, had, err := before.gather(ctx, &c.Batch)
 		if err != nil {
 			return err
 		}
 		_, has, err := v.gather(ctx, &c.Batch)
+		for i := range has {
+			if had[i] && !has[i] {
+				choose(i)
+			}
+		}
+		return err
+	}, func(c *embedded, i int) error {
+		gone++
+		return w.Write([]string{v.Formulas.cell(c.chosen[i])})
+	})
+	w.Flush()
+	return gone, errors.Join(err, w.Error(), to.Flush())
+}
+
+// distinct calls take once for each distinct value that work chooses, with its place among the chosen ones of its piece. choose
+// takes the place of a record, and reports whether it has added the value to those. The values come in the order of the files,
+// unless there may be more than atOnce. The files are then read several times, each time for a part of the values.
+func (v *Vectors) distinct(ctx context.Context, work func(context.Context, *embedded, func(int) bool) error, take func(*embedded, int) error) error {
+	passes, hash := uint64(max(1, (v.distinctMax+v.atOnce-1)/v.atOnce)), shard.NewHasher(v.field)
+	for pass := range passes {
+		taken := map[shard.Key]struct{}{}
+		err := v.each(ctx, func(ctx context.Context, c *embedded) error {
+			c.firstPass = pass == 0
+			inPiece := map[shard.Key]bool{} // repeated values are not worth formatting
+			return work(ctx, c, func(i int) bool {
+				key := hash.Bytes([]byte(c.values[i]))
+				if uint64(key)%passes != pass || inPiece[key] {
+					return false
+				}
+				inPiece[key] = true
+				c.chosen, c.keys = append(c.chosen, c.values[i]), append(c.keys, key)
+				return true
+			})
+		}, func(c *embedded) error {
+			for i, key := range c.keys {
+				if _, repeated := taken[key]; repeated {
+					continue
+				}
+				taken[key] = struct{}{}
+				if err := take(c, i); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
 		if err != nil {
 			return err
 		}
-		for i, id := range c.values {
-			if had[i] && !has[i] {
-				c.found = append(c.found, id)
-			}
-		}
-		return nil
-	}, func(c *embedded) error {
-		for _, id := range c.found {
-			if gone[id] {
-				continue
-			}
-			gone[id] = true
-			if err := w.Write([]string{v.Formulas.cell(id)}); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	w.Flush()
-	return len(gone), errors.Join(err, w.Error(), to.Flush())
+	}
+	return nil
 }
 
 // embedded is some records on their way from the files to the output.
 type embedded struct {
 	dataset.Batch
-	// values are the texts of the records, and found those that are to be written.
-	values, found []string
+	// values are the texts of the records, chosen those that may be written, and keys their hashes.
+	values, chosen []string
+	keys           []shard.Key
+	firstPass      bool
 	output
 }
 
@@ -195,7 +283,7 @@ func (v *Vectors) each(ctx context.Context, work func(context.Context, *embedded
 		if left <= 0 {
 			return io.EOF
 		}
-		c.values, c.found = c.values[:0], c.found[:0]
+		c.values, c.chosen, c.keys = c.values[:0], c.chosen[:0], c.keys[:0]
 		c.reset()
 		for range min(left, embeddedRows) {
 			text, err, ok := next()

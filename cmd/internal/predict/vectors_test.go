@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/fathom-train/fathom/proto/job"
@@ -44,11 +46,11 @@ func (m rowsOf) Read(_ context.Context, _ int, rows func(int, []shard.Key, []flo
 	return nil
 }
 
-// TestVectorsOfValues: in the order of the file, without those that the model has never met.
+// TestVectorsOfValues: each once, in the order of the file, without those that the model has never met.
 func TestVectorsOfValues(t *testing.T) {
 	dir := t.TempDir()
 	ids := filepath.Join(dir, "ids.csv")
-	if err := os.WriteFile(ids, []byte("page,other\np2,x\nunknown,x\np1,x\n"), 0o600); err != nil {
+	if err := os.WriteFile(ids, []byte("page,other\np2,x\nunknown,x\np1,x\n"+strings.Repeat("p2,y\n", embeddedRows)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	j, err := job.Parse(filepath.Join(dir, "job.yaml"), []byte(`
@@ -127,6 +129,22 @@ spec:
 			t.Error(err)
 		}
 	}
+	t.Run("in several passes, with the vector of rare values", func(t *testing.T) {
+		v, err := NewVectors(t.Context(), model, of, d, "page", log)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer v.Close() // read only
+		v.atOnce, v.Rare = 1, "other"
+		var out bytes.Buffer
+		if err := v.Write(t.Context(), bufio.NewWriter(&out), "csv"); err != nil {
+			t.Fatal(err)
+		}
+		lines := strings.Fields(out.String())
+		if slices.Sort(lines[2:]); len(lines) != 4 || !strings.HasPrefix(lines[1], "other,") || lines[2] != "p1,0,0.5" || lines[3] != "p2,1,1.5" || v.Unknown != 1 {
+			t.Errorf("%d unknown:\n%s", v.Unknown, &out)
+		}
+	})
 	var open [2]*Vectors
 	next, _ := write("next", b.Keys[2])
 	for i, m := range []*artifact.Artifact{model, next} {

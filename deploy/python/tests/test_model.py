@@ -3,6 +3,7 @@ import io
 import json
 import multiprocessing
 import pickle
+import re
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
@@ -124,8 +125,34 @@ def test_tasks_have_a_column_each(clicks):
 
 def test_importance_and_embeddings(model, clicks):
     assert list(model.feature_importance())[:2] == list(model.feature_importance(clicks))[:2] == ["page", "price"]
-    vectors = model.embeddings({"page": ["p3", "unknown", "p1"]}, "page")
+    vectors = model.embeddings({"page": ["p3", "unknown", "p1", "p3"]}, "page")
     assert vectors["page"].to_pylist() == ["p3", "p1"] and len(vectors["vector"][0]) == 4
+
+
+def test_the_result_of_a_search_can_be_taken_along(clicks, tmp_path):
+    noisy = clicks.assign(noise=[f"n{i % 7}" for i in range(len(clicks))])
+    noisy.to_parquet(log := tmp_path / "log.parquet")
+    small = fathom.train(log, "clicked", settings=QUICK, budget="auto", workdir=tmp_path / "small")
+    run = tmp_path / "small/run"
+    fields = {field["name"]: field for field in json.loads(cli("search", "explain", run, "-o", "json"))["fields"]}
+    assert list(fields) == [field["name"] for field in small.result["fields"]]
+    text = cli("search", "explain", run)
+    widths = {table["name"].split(".")[0]: table["width"] for table in small.result["budget"]["tables"]}
+    for name, field in fields.items():
+        assert re.search(rf"(?m)^{name} +{'removed' if field['removed'] else field['dimension']} ", text)
+        assert widths.get(name, field["dimension"]) == field["dimension"]
+
+
+def test_embeddings_have_the_width_of_their_field(clicks, tmp_path):
+    clicks.to_parquet(log := tmp_path / "log.parquet")
+    narrow = {"embedding": {"min_count": 15, "fields": [{"name": "user_id", "width": 3}]}}
+    model = fathom.train(log, "clicked", types={"user_id": "categorical"}, settings=QUICK | narrow)
+    cli("embed", "--model", model.path, "--field", "user_id", "--data", log, "--rare", "other", "--out", out := tmp_path / "users.parquet")
+    users = pd.read_parquet(out)
+    vectors = np.stack(users.vector)
+    assert users.user_id[0] == "other" and users.user_id.is_unique and 100 < len(users) < 300
+    assert vectors.shape[1] == 3 and vectors[0].all()
+    assert np.array_equal(vectors, np.stack(model.embeddings(clicks, "user_id", rare="other").vector))
 
 
 def test_shrink(model, clicks):

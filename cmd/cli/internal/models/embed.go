@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -22,6 +23,7 @@ func NewEmbed(a *app.App) *cobra.Command {
 		tower string
 		since string
 		align string
+		rare  string
 	)
 	cmd := &cobra.Command{
 		Use:   "embed --model DIR (--field FIELD | --tower user|item) --data FILE...",
@@ -30,9 +32,9 @@ func NewEmbed(a *app.App) *cobra.Command {
 example to build a nearest-neighbor index.
 
 A model stores embeddings under hashes of the values, so FILE has to list the values
-that you want, in a column named after the field. Other columns are ignored. The
-output has one line per value, in the order of the files. Values that the model has
-no embedding for are skipped, and counted on standard error.
+that you want, in a column named after the field, as the training data do. The output
+has each value once, with as many numbers as the field has dimensions. Values without
+an embedding of their own are skipped, and --rare NAME adds the vector that they share.
 
 --tower writes the vectors of a two-tower model instead, one for each record. FILE needs
 the columns of that tower, or only the ids for the model of an event log. The vectors have
@@ -48,36 +50,39 @@ preserves dot products and distances. Align every field that is used in the same
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.files = append(f.files, args...)
 			if since == "" {
-				if err := f.formatByName(cmd, "csv", "json", "arrow"); err != nil {
+				if err := f.formatByName(cmd, "csv", "json", "parquet", "arrow"); err != nil {
 					return err
 				}
 			}
-			return runEmbed(cmd.Context(), a, &f, field, tower, since, align)
+			return runEmbed(cmd.Context(), a, &f, field, tower, since, align, rare)
 		},
 	}
 	cmd.Flags().StringVar(&f.model, "model", "", app.ModelHelp)
 	cmd.Flags().StringVar(&field, "field", "", "field whose embeddings to export")
 	cmd.Flags().StringVar(&tower, "tower", "", "user or item: export the vectors of this tower of a retrieval model")
 	cmd.Flags().StringSliceVar(&f.keep, "keep", nil, "with --tower: the column that identifies a vector (default the id, or the number of a user's record that has a history or other columns)")
+	cmd.Flags().StringVar(&rare, "rare", "", "first write the vector that rare and unknown values share, under this `NAME`")
 	cmd.Flags().StringVar(&since, "since", "", "earlier artifact: list the values that were evicted since then")
 	cmd.Flags().StringVar(&align, "align-to", "", "earlier artifact: rotate the embeddings to match its embeddings")
 	cmd.Flags().StringArrayVar(&f.files, "data", nil, "file, glob, folder or URL with the values; repeatable, and more files may follow as arguments")
 	cmd.Flags().StringVar(&f.root, "root", "", "directory or URL that file names are relative to (default the current directory)")
 	cmd.Flags().StringVar(&f.out, "out", "", "file to write instead of the standard output")
-	cmd.Flags().StringVarP(&f.format, "output", "o", "csv", "output format: csv, json (one object per line) or arrow; inferred from the extension of --out if omitted")
+	cmd.Flags().StringVarP(&f.format, "output", "o", "csv", "output format: csv, json (one object per line), parquet or arrow; inferred from the extension of --out if omitted")
 	f.addEscapeFormulas(cmd)
 	f.reading.Add(cmd)
 	return cmd
 }
 
-func runEmbed(ctx context.Context, a *app.App, f *predictFlags, field, tower, since, align string) (err error) {
+func runEmbed(ctx context.Context, a *app.App, f *predictFlags, field, tower, since, align, rare string) (err error) {
 	switch {
 	case f.model == "" || field+tower == "" || len(f.files) == 0:
 		return fault.Input(errors.New("name the model, the field and the files with its values: fathom embed --model DIR --field FIELD --data FILE"))
-	case f.format != "csv" && f.format != "json" && f.format != "arrow":
-		return fault.Input(fmt.Errorf("-o %s: want csv, json or arrow", f.format))
-	case f.format == "arrow" && (f.out == "" || f.out == "-") && app.IsTerminal(a.Out):
-		return fault.Input(errors.New("-o arrow is binary, and the output is a terminal: give --out FILE"))
+	case !slices.Contains(predictFormats, f.format):
+		return fault.Input(fmt.Errorf("-o %s: want csv, json, parquet or arrow", f.format))
+	case (f.format == "arrow" || f.format == "parquet") && (f.out == "" || f.out == "-") && app.IsTerminal(a.Out):
+		return fault.Input(fmt.Errorf("-o %s is binary, and the output is a terminal: give --out FILE", f.format))
+	case rare != "" && tower+since != "":
+		return fault.Input(errors.New("--rare is for the embeddings of a --field, and does not go with --tower or --since"))
 	case since != "" && f.format != "csv":
 		return fault.Input(errors.New("--since writes a CSV list of values without embeddings: omit -o"))
 	case since != "" && align != "":
@@ -102,7 +107,7 @@ func runEmbed(ctx context.Context, a *app.App, f *predictFlags, field, tower, si
 		return err
 	}
 	defer func() { err = errors.Join(err, done()) }()
-	v.Formulas.Escape = f.escapeFormulas
+	v.Formulas.Escape, v.Rare = f.escapeFormulas, rare
 	if align != "" {
 		if err := alignVectors(ctx, a, v, f.model, align); err != nil {
 			return err
@@ -133,7 +138,7 @@ func runEmbed(ctx context.Context, a *app.App, f *predictFlags, field, tower, si
 	if err := errors.Join(err, written(err)); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.Err, "%s: vectors %s, unknown to the model %s\n", field, show.Grouped(v.Known), show.Grouped(v.Unknown))
+	fmt.Fprintf(a.Err, "%s: vectors %s, records with a value that is unknown to the model %s\n", field, show.Grouped(v.Known), show.Grouped(v.Unknown))
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -16,14 +17,16 @@ import (
 )
 
 func NewSearch(a *app.App) *cobra.Command {
-	return app.ParentOf(&cobra.Command{Use: "search", Short: "Inspect the result of an embedding dimension search"}, &cobra.Command{
+	var o app.Output
+	explain := &cobra.Command{
 		Use:   "explain RESULT.json",
 		Short: "Explain the embedding dimension that a search chose for each field",
 		Long: `Explain the embedding dimension (width) that a search chose for each field.
 
 RESULT.json is the file that fathom run wrote, its working directory, or the URL that
-fathom launch published to. After --budget, the output has the frontier and what the
-largest fields have kept (docs/budgets.md). After spec.search, it shows for each field:
+fathom launch published to. After --budget, the output has the frontier and every
+field with its dimension, also the removed ones (docs/budgets.md). -o json has these
+fields after any search. After spec.search, the text shows for each field:
 
   - the chosen width, share of rows and precision;
   - its effective rank in the supernet, which estimates how many dimensions the
@@ -39,11 +42,13 @@ For generated data, the output also compares the chosen widths with the true
 ("planted") ones. For the experimental strategy ihas, it lists the size of each
 cluster of records and the dimensions that the cluster uses.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return explainSearch(cmd.Context(), a, args[0]) },
-	})
+		RunE: func(cmd *cobra.Command, args []string) error { return explainSearch(cmd.Context(), a, o, args[0]) },
+	}
+	o.Add(explain)
+	return app.ParentOf(&cobra.Command{Use: "search", Short: "Inspect the result of an embedding dimension search"}, explain)
 }
 
-func explainSearch(ctx context.Context, a *app.App, path string) error {
+func explainSearch(ctx context.Context, a *app.App, o app.Output, path string) error {
 	if w, err := trained.Resolve(ctx, path); w.Pointer == nil && w.Home != "" {
 		path = checkpoint.Join(w.Home, report.ResultFile)
 	} else if err == nil { // else it names the file, or reading it says what is wrong
@@ -56,13 +61,22 @@ func explainSearch(ctx context.Context, a *app.App, path string) error {
 	if err != nil {
 		return fault.Input(err)
 	}
-	if r.Frontier != nil || r.Budget != nil {
-		a.PrintLines(report.SmallLines(r.Budget, r.Frontier, math.MaxInt)[1:])
-		return nil
-	}
-	if r.Search == nil || r.Search.Best == nil {
+	searched := r.Search != nil && r.Search.Best != nil
+	if !searched && r.Frontier == nil && r.Budget == nil {
 		return fault.Input(fmt.Errorf("%s is the result of a job without a search: train with --budget auto to get one", path))
 	}
-	a.PrintLines(r.ExplainSearch())
+	if o == app.OutputJSON {
+		fields := r.ChosenFields()
+		if len(fields) == 0 {
+			return fault.Input(fmt.Errorf("%s lists no fields, because a cluster lists at most %d: train with fathom run", path, frontier.StatusFields))
+		}
+		return app.WriteJSON(a.Out, map[string]any{"job": r.Job, "fields": fields, "frontier": r.Frontier, "budget": r.Budget})
+	}
+	if searched {
+		a.PrintLines(r.ExplainSearch())
+	}
+	if lines := report.SmallLines(r.Budget, r.Frontier, math.MaxInt); len(lines) > 0 {
+		a.PrintLines(lines[1:])
+	}
 	return nil
 }

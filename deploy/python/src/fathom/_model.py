@@ -320,14 +320,17 @@ class Model:
             return _records(values)
         return pa.table({events[role]: _data.ids(values)})
 
-    def embeddings(self, data: Data, field: str | None = None, *, tower: str | None = None, **options: Any) -> Data:
+    def embeddings(
+        self, data: Data, field: str | None = None, *, tower: str | None = None, rare: str | None = None, **options: Any
+    ) -> Data:
         """Return the embeddings of the values that a field has in the data, like `fathom embed`.
 
-        The result has a column with the values as text, and the column vector. Values that the model does not know are left out.
+        The result has each value once, as text, and the column vector. Values without an embedding of their own are left out.
+        `rare` is a name for the vector that those share, which then comes first.
         With tower="user" or "item", it has the vector of each record instead. The model of an event log then needs only the ids.
         """
         records = self._records_or_ids(data, tower)
-        return _data.like(data, self._ask("embed", records, field=field, tower=tower, output="arrow", **options))
+        return _data.like(data, self._ask("embed", records, field=field, tower=tower, rare=rare, output="arrow", **options))
 
     def feature_importance(self, data: Data = None, **options: Any) -> dict[str, float]:
         """Return how much worse the model's metric is when each feature is shuffled, the most important first.

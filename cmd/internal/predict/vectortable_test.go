@@ -1,4 +1,4 @@
-package artifact
+package predict
 
 import (
 	"bytes"
@@ -13,7 +13,7 @@ import (
 func TestVectorsAreReadBack(t *testing.T) {
 	const rows = vectorsAtOnce + 3 // two record batches
 	var b bytes.Buffer
-	w, err := NewVectors(&b, arrow.Field{Name: "page", Type: arrow.BinaryTypes.String}, 2)
+	w, err := newVectorTable(&b, "arrow", arrow.Field{Name: "page", Type: arrow.BinaryTypes.String}, 2)
 	if err != nil {
 		t.Fatal(err)
 	}
