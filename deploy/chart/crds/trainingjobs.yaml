@@ -791,6 +791,12 @@ spec:
                         maximum: 3650
                         minimum: 0
                         type: number
+                      tasks:
+                        description: The tasks whose labels are late. The others train
+                          on the newest records at once.
+                        items:
+                          type: string
+                        type: array
                       window:
                         description: The records that this job takes. fathom fills
                           it in. A follower also uses it, with 0 days, for a file
@@ -816,6 +822,29 @@ spec:
                           of:
                             description: The hash of the model that this update continues.
                             type: string
+                          prompt:
+                            description: The tasks whose labels do not wait.
+                            items:
+                              type: string
+                            type: array
+                          prompt_from:
+                            description: The Unix time up to which earlier jobs have
+                              trained these tasks.
+                            maximum: 1099511627776
+                            minimum: 0
+                            type: integer
+                          prompt_until:
+                            description: The Unix time up to which this job trains
+                              them.
+                            maximum: 1099511627776
+                            minimum: 0
+                            type: integer
+                          repeating:
+                            description: The new files that repeat records on which
+                              these tasks have trained.
+                            items:
+                              type: string
+                            type: array
                           until:
                             description: The Unix time from which on records wait.
                             maximum: 1099511627776
