@@ -11,9 +11,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/replica"
 )
@@ -69,6 +72,61 @@ func openHashes(dir string) (*hashLog, error) {
 	}
 	l.file = f
 	return l, nil
+}
+
+// earlierHashes opens the newest log of the same shard in the job's other groups, whose folder will soon be deleted. It returns nil
+// if there is none.
+func (h *hostedGroup) earlierHashes(o *proto.GroupOrder) (newest *os.File) {
+	from := o.GetRestore()
+	if from.GetLocation() == "" || from.GetArtifact() || from.GetHeir() && from.GetVersion() != from.GetStep() {
+		return nil
+	}
+	const anyRun = "????????????????"
+	run := filepath.Dir(h.dir(o))
+	paths, _ := filepath.Glob(filepath.Join(run[:len(run)-len(anyRun)]+anyRun, fmt.Sprint(o.GetShard()), hashesName)) // the pattern is sound
+	var written time.Time
+	var last string
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil && info.ModTime().After(written) {
+			last = path
+			written = info.ModTime()
+		}
+	}
+	newest, _ = os.Open(last) // the history then begins with this group
+	return newest
+}
+
+// beginHashes opens the log of a group, or returns nil. A new one continues the earlier log, which may be nil.
+func (h *hostedGroup) beginHashes(ctx context.Context, o *proto.GroupOrder, earlier *os.File) *hashLog {
+	l, err := openHashes(h.dir(o))
+	if err == nil && l.size == 0 && earlier != nil {
+		err = l.continueFrom(ctx, earlier, o)
+	}
+	if err != nil {
+		h.server.cfg.Logger.Warn("state hashes are not kept", "group", h.name, "error", err)
+	}
+	return l
+}
+
+// continueFrom begins an empty log with the versions that have led to a checkpoint, if the earlier log has that checkpoint.
+func (l *hashLog) continueFrom(ctx context.Context, earlier *os.File, o *proto.GroupOrder) error {
+	_, m, err := checkpoint.OpenManifest(ctx, o.GetRestore().GetLocation())
+	if err != nil {
+		return err
+	}
+	leads := false
+	end := readHashes(earlier, func(v fsm.VersionHash) bool {
+		hash := fmt.Sprintf("%x", fsm.SumHashes(v.Parts...))
+		leads = v.Version == m.Step && slices.ContainsFunc(m.Files, func(f checkpoint.File) bool {
+			return f.Lo == o.GetKeyLo() && f.Hi == o.GetKeyHi() && f.Hash == hash
+		})
+		return v.Version < m.Step
+	})
+	if !leads {
+		return nil
+	}
+	l.size, err = io.Copy(l.file, io.NewSectionReader(earlier, 0, end))
+	return err
 }
 
 // readHashes calls f for the records until it returns false or they end, and

@@ -131,7 +131,14 @@ func (h *hostedGroup) refuse(err error) {
 
 func (h *hostedGroup) openNow(ctx context.Context) {
 	h.opening.Store(rand.Uint64())
+	o := h.ordered()
+	earlier := h.earlierHashes(o)
+	defer earlier.Close() // read only
 	g, schema, err := h.start(ctx)
+	var hashes *hashLog
+	if err == nil {
+		hashes = h.beginHashes(ctx, o, earlier)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.group, h.err, h.tried = g, err, time.Now()
@@ -143,9 +150,7 @@ func (h *hostedGroup) openNow(ctx context.Context) {
 		return
 	}
 	h.stopped = make(chan struct{})
-	if h.hashes, err = openHashes(h.dir(h.order)); err != nil {
-		h.server.cfg.Logger.Warn("state hashes are not kept", "group", h.name, "error", err)
-	}
+	h.hashes = hashes
 	stopped := h.stopped
 	go func() {
 		defer close(stopped)

@@ -25,6 +25,8 @@ func Compare(x, y *History) (text string, same bool, err error) {
 		fmt.Fprintf(&b, "the runs differ from step %d on: %s and %s", step, x.model(step), y.model(step))
 		if i > 0 {
 			fmt.Fprintf(&b, "\nthe last step at which they are equal is %d", common[i-1])
+		} else if step > 0 {
+			b.WriteString("\nno earlier step is known of both, so they may have parted before")
 		}
 		tx, ty := x.tables(step), y.tables(step)
 		for _, t := range slices.Sorted(maps.Keys(tx)) {
