@@ -116,7 +116,10 @@ func (l *leader) validated(r *run, now time.Time, score *proto.Score, more bool)
 	}
 	keep := func(p *position) {
 		p.status.Scores = append(p.status.Scores, score)
-		p.Factor, p.status.Stopped = verdict.Factor, verdict.Stop
+		p.Factor = verdict.Factor
+		if more { // the last validation stops nothing
+			p.status.Stopped = verdict.Stop
+		}
 		if pins {
 			p.pin(score.GetVersion())
 		}
@@ -171,9 +174,11 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 		return nil // it is about to be complete
 	}
 	location := ""
-	if r.isItsOrigin() {
+	// The newest checkpoint in a folder stands for its model, so that must not be one that restore_best has discarded.
+	discarded := r.isItsOrigin() && slices.ContainsFunc(r.position.status.GetCheckpoints(), func(c *proto.CheckpointInfo) bool { return c.GetStep() > r.position.LastStep })
+	if r.isItsOrigin() && !discarded {
 		location = r.position.Origin.Location
-	} else if r.job.Spec.Checkpoint.AtEnd || len(r.job.FinalSplits()) > 0 || r.position.inFinalStage() { // it leads to the measured model
+	} else if discarded || r.job.Spec.Checkpoint.AtEnd || len(r.job.FinalSplits()) > 0 || r.position.inFinalStage() { // it leads to the measured model
 		info, ok := r.checkpoints.at(r.position.LastStep)
 		if location = info.GetLocation(); !ok {
 			return nil

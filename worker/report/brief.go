@@ -66,8 +66,11 @@ func (r *Result) briefLines() []string {
 		lines = append(lines, show.Wrap(l, 80)...)
 	}
 	if r.KeptEpoch > 0 {
-		kept := fmt.Sprintf("kept     epoch %d of %d", r.KeptEpoch, r.Epochs[len(r.Epochs)-1].Epoch)
-		if r.Stopped != "" {
+		last := r.Epochs[len(r.Epochs)-1].Epoch
+		kept := fmt.Sprintf("kept     epoch %d of %d", r.KeptEpoch, last)
+		if r.Stopped != "" && r.KeptEpoch == last { // an epoch has several validations
+			kept = fmt.Sprintf("kept     the best model of epoch %d, in which training stopped", last)
+		} else if r.Stopped != "" {
 			kept += "; training stopped early"
 		}
 		lines = append(lines, kept)
