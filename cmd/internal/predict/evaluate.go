@@ -12,6 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/explain"
 	"github.com/fathom-train/fathom/worker/network"
@@ -41,7 +42,7 @@ type asking struct {
 	*Question
 	records *dataset.Split
 	texts   func() ([]string, error, bool)
-	decimal string
+	source  job.Data
 }
 
 // CheckEvaluable refuses a model that Answer is not for.
@@ -67,7 +68,7 @@ func (p *Predictions) Answer(ctx context.Context, q *Question) (_ *report.Evalua
 	p.met.Reset()
 	next, stop := iter.Pull2(records.Texts(ctx))
 	defer stop()
-	p.asking = &asking{Question: q, records: records, texts: next, decimal: p.source.Decimal}
+	p.asking = &asking{Question: q, records: records, texts: next, source: p.source}
 	if err := p.score(ctx); err != nil {
 		return nil, err
 	}
@@ -115,12 +116,22 @@ func (p *Predictions) check(q *Question, records *dataset.Split) error {
 		return fmt.Errorf("--against: the two models must have the same tasks, and they predict %s and %s", described(own), described(other))
 	}
 	if theirs, _ := q.Other.data.Split(q.Other.split); theirs.Rows() != records.Rows() {
-		return fmt.Errorf("--against: the two models read %d and %d records: %s", records.Rows(), theirs.Rows(), sameRecords)
+		return fmt.Errorf("--against: the two models read %d and %d records: %s", records.Rows(), theirs.Rows(), sameRecords(p.source, q.Other.source))
 	}
 	return nil
 }
 
-const sameRecords = "compare them on one file, with --data"
+// sameRecords says how two models can be compared whose splits differ.
+func sameRecords(own, other job.Data) string {
+	const onFile = "compare them on one file, with --data"
+	columns, theirs := own.IdentityColumns(), other.IdentityColumns()
+	shared := slices.DeleteFunc(slices.Clone(columns), func(c string) bool { return !slices.Contains(theirs, c) })
+	if !own.Holdout.Random() || !other.Holdout.Random() || slices.Equal(columns, theirs) || len(shared) == 0 {
+		return onFile
+	}
+	return fmt.Sprintf("a random holdout goes by the columns that a model reads, so each has trained on the other's. "+
+		"Train a model that reads further columns again with --set 'data.identity.columns=[%s]', or %s", strings.Join(shared, ", "), onFile)
+}
 
 func described(h *model.Head) string {
 	var tasks []string
@@ -178,7 +189,7 @@ func (a *asking) readTexts(ctx context.Context, c *piece) error {
 			return cmp.Or(err, dataset.ErrChanged)
 		}
 		for k, text := range row[len(a.By):] {
-			score, ok := explain.Number(text, a.decimal)
+			score, ok := explain.Number(text, a.source.Decimal)
 			if !ok || !(math.Abs(score) <= math.MaxFloat32) {
 				where, err := a.records.LocateRow(ctx, at)
 				return cmp.Or(err, fault.Input(fmt.Errorf("%s: column %q has %.40q, but a comparison needs a finite score for every record", where, a.Scores[k], text)))
@@ -197,7 +208,7 @@ func (a *asking) scoreOther(ctx context.Context, scorer *network.Scorer, c *piec
 		return err
 	}
 	if !slices.EqualFunc(c.Truth(0, c.N), c.theirs.Truth(0, c.theirs.N), func(x, y float32) bool { return cmp.Compare(x, y) == 0 }) {
-		return fault.Input(errors.New("--against: the two models read different labels: they must predict the same, and if their holdouts differ, " + sameRecords))
+		return fault.Input(errors.New("--against: the two models read different labels: they must predict the same, and if their holdouts differ, " + sameRecords(a.source, a.Other.source)))
 	}
 	for _, x := range c.theirs.Predictions {
 		c.other = append(c.other, float64(x))
