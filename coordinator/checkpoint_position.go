@@ -157,7 +157,7 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 			if j, err = j.GoOn(of, uint64(of.Spec.Train.Optimizer.Since), of.Spec.From.StateHash); err != nil {
 				return nil, err
 			}
-			j.Spec.From.NewLayers, j.Spec.From.ZeroRows = of.Spec.From.NewLayers, of.Spec.From.ZeroRows
+			j.Spec.From.KeepFindings(of.Spec.From)
 		}
 	}
 	if (p.SearchModel == "") != (j.Spec.Search == nil) {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,6 +30,9 @@ func newRuns(a *app.App) *cobra.Command {
 		Short: "List the runs on this machine, the newest first",
 		Long: `List the runs on this machine, the newest first.
 
+The last column has the settings in which a run differs from the last earlier one
+with the same job name or training files.
+
 fathom run saves the result and the curves of every finished run as a small
 file in $` + runs.DirEnv + ` (default ~/.local/share/fathom/runs).`,
 		Args: cobra.NoArgs,
@@ -37,6 +41,7 @@ file in $` + runs.DirEnv + ` (default ~/.local/share/fathom/runs).`,
 			if err != nil {
 				return err
 			}
+			runs.Compare(all)
 			if o == app.OutputJSON {
 				return app.WriteJSON(a.Out, all)
 			}
@@ -44,7 +49,7 @@ file in $` + runs.DirEnv + ` (default ~/.local/share/fathom/runs).`,
 			if len(all) > 0 {
 				metric = all[0].Result.Headline()
 			}
-			rows := [][]string{{"", "ended", "job", "valid " + metric, "test " + metric, "took", "model", "data"}}
+			rows := [][]string{{"", "ended", "job", "valid " + metric, "test " + metric, "took", "model", "data", "changes"}}
 			for i, k := range all {
 				row := []string{strconv.Itoa(i + 1), k.Ended.Local().Format("2006-01-02 15:04"), k.Result.Job}
 				for _, split := range []string{"valid", "test"} {
@@ -54,15 +59,29 @@ file in $` + runs.DirEnv + ` (default ~/.local/share/fathom/runs).`,
 					}
 					row = append(row, score)
 				}
-				rows = append(rows, append(row, show.Seconds(k.Result.WallSeconds), k.Result.ModelHash[:min(8, len(k.Result.ModelHash))], k.Data))
+				hash := k.Result.ModelHash[:min(8, len(k.Result.ModelHash))]
+				rows = append(rows, append(row, show.Seconds(k.Result.WallSeconds), hash, k.Data, someChanges(k.Changes)))
 			}
-			a.PrintLines(show.Columns("rllrrrll", rows))
+			a.PrintLines(show.Columns("rllrrrlll", rows))
 			return nil
 		},
 	}
 	o.Add(cmd)
 	cmd.AddCommand(newRunsPage(a))
 	return cmd
+}
+
+// someChanges is a cell of the list. The JSON has all changes in full.
+func someChanges(all []string) string {
+	const shown = 4
+	var cells []string
+	for _, set := range all[:min(len(all), shown)] {
+		cells = append(cells, text.Line(fmt.Sprintf("%.60s", set)))
+	}
+	if len(all) > shown {
+		cells = append(cells, fmt.Sprintf("and %d more", len(all)-shown))
+	}
+	return strings.Join(cells, " ")
 }
 
 func newRunsPage(a *app.App) *cobra.Command {
@@ -167,6 +186,7 @@ func keepRuns(a *app.App, j *job.Job, dir string, results []*report.Result, boar
 	for i, r := range page.Runs {
 		// A time of its own for each keeps their order.
 		k := &runs.Kept{Ended: a.Now().Add(time.Duration(i) * time.Millisecond), Dir: dir, Data: cmp.Or(j.Spec.Data.Root, j.Spec.Data.Format), Run: r}
+		k.Given = j.PerSeed()[i].JSON()
 		err = errors.Join(err, runs.Keep(to, k))
 	}
 	if err != nil { // the model does not depend on it

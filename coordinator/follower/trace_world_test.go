@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
@@ -168,6 +169,15 @@ func (w *tracedWorld) Admit(_ context.Context, j *job.Job, _ []byte) (*Admission
 			w.jobs = append(w.jobs, e)
 			w.say("%s", line)
 		}}, nil
+	}
+	for _, earlier := range slices.Backward(w.jobs) { // a model cannot continue with other hidden sizes
+		if from := j.Spec.From; from == nil || !strings.HasPrefix(short(from.Model), earlier.Job+"@") || j.LeavesOpen("model.hidden") {
+			continue
+		}
+		if was, err := job.FromJSON(earlier.Spec); err == nil && !slices.Equal(was.Spec.Model.Hidden, j.Spec.Model.Hidden) {
+			return nil, job.ErrNewLayers
+		}
+		break
 	}
 	return &Admission{From: &checkpoint.Source{}, Submit: submit}, nil
 }

@@ -1,10 +1,12 @@
 package job
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 )
 
 // Difference is a field in which two jobs differ. Before and After are JSON;
@@ -28,6 +30,53 @@ func (d Difference) String() string {
 func Differences(before, now *Job) []Difference {
 	before, now = aligned(before, now)
 	return differences(leaves(before), leaves(now))
+}
+
+// Edits returns the settings in which a job differs from an earlier one, in the form of --set. A field or another element that only
+// one job has is a single setting. What fathom fills in is left out, and so is what has no effect on the model.
+func Edits(before, now *Job) (sets []string) {
+	before, now = aligned(before, now)
+	was, is := leaves(before).byName(), leaves(now).byName()
+	for _, d := range differences(was.fields, is.fields) {
+		element, value := cmp.Or(is.elements[d.Path], was.elements[d.Path]), cmp.Or(d.After, "null")
+		if name := element + ".name"; element != "" && was.values[name] != is.values[name] {
+			if d.Path != name {
+				continue
+			}
+			d.Path = element
+			if d.After != "" {
+				value = "{...}"
+			}
+		}
+		sets = append(sets, strings.TrimPrefix(d.Path, "spec.")+"="+strings.Trim(value, `"`))
+	}
+	return sets
+}
+
+// namedFields are fields whose paths call the elements of lists by their names. elements has the path of each value's element.
+type namedFields struct {
+	fields
+	elements map[string]string
+}
+
+// byName keeps the settings that a user writes and that count in the digest.
+func (f fields) byName() namedFields {
+	named := namedFields{fields{values: map[string]string{}}, map[string]string{}}
+	for _, path := range f.order {
+		if s, _ := settingAt(path); s.writer == byFathom || s.digest == neverCounts {
+			continue
+		}
+		value := f.values[path]
+		if indexed, rest, ok := strings.Cut(path, "]"); ok && f.values[indexed+"].name"] != "" {
+			list, _, _ := strings.Cut(indexed, "[")
+			element := list + "." + strings.Trim(f.values[indexed+"].name"], `"`)
+			path = element + rest
+			named.elements[path] = element
+		}
+		named.order = append(named.order, path)
+		named.values[path] = value
+	}
+	return named
 }
 
 func differences(was, is fields) (all []Difference) {

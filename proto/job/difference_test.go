@@ -62,3 +62,17 @@ spec: {data: {format: tsv, train: [a.tsv], fields: [{name: a}]}}}`
 		t.Errorf("the jobs differ: %v", d)
 	}
 }
+
+func TestSetsByNameAreTheEdits(t *testing.T) {
+	before := mustParse(t, "job.yaml", dailyJob)
+	sets := []string{"data.fields.user=null", "data.fields.price={type: numeric, transform: none}", "data.fields.geo.city={}", "data.dense.age={}", "train.seed=2", "cluster.workers=3"}
+	now := mustParse(t, "job.yaml", dailyJob, sets...)
+	written := mustParse(t, "job.yaml", dailyJob, "data.fields=[{name: item}, {name: price, type: numeric, transform: none}, {name: geo.city}]", "data.dense=[{name: age}]", "train.seed=2")
+	if now.Digest() != written.Digest() {
+		t.Errorf("the sets give another job: %v", Differences(written, now))
+	}
+	want := []string{"data.fields.price.transform=none", "data.fields.geo.city={...}", "data.dense.age={...}", "train.seed=2", "data.fields.user=null"}
+	if got := Edits(before, now); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

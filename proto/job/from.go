@@ -23,6 +23,8 @@ type From struct {
 	// NewLayers says that the network has weights which that model lacks, so that it gets the full
 	// default learning rate. Filled in like the hash. A user sets it to allow layers that begin again: see Unlearns.
 	NewLayers bool `json:"new_layers,omitempty"`
+	// NewFields names the fields that the earlier model lacks. Filled in like the hash. The pointer keeps From comparable.
+	NewFields *[]string `json:"new_fields,omitempty"`
 	// ZeroRows says that new rows start at zero, which is what their values were scored with while
 	// they had none. Filled in like the hash.
 	ZeroRows bool `json:"zero_rows,omitempty"`
@@ -135,11 +137,17 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
+	from.NewFields = next.newFields(before)
 	network, err := next.continuation(before)
 	// The towers scale a vector to length 1, so from zero a single step would point a new item right at its user.
 	from.ZeroRows = l.trained() && !network.Stuck && next.Spec.Data.Retrieval() == nil
 	from.NewLayers = len(network.random) > 0 || network.grown
 	return next, err
+}
+
+// KeepFindings copies what GoOn has found by comparing two jobs, for a job that is derived again from the later one.
+func (f *From) KeepFindings(earlier *From) {
+	f.NewLayers, f.NewFields, f.ZeroRows = earlier.NewLayers, earlier.NewFields, earlier.ZeroRows
 }
 
 // scheduleLeft refuses to continue a schedule that has reached 0 after so many steps: the job would

@@ -33,6 +33,19 @@ func (j *Job) keepOrder(before *Job) {
 	sortLike(j.Spec.Data.Dense, func(in DenseInput) int { return denseNamed(before.Spec.Data.Dense, in.Name) })
 }
 
+// newFields returns From.NewFields. It leaves out a field that takes the place of a removed one, which may be renamed by mistake.
+func (j *Job) newFields(before *Job) *[]string {
+	old, fields := before.Spec.Data.ResolvedFields(), j.Spec.Data.ResolvedFields()
+	if len(fields) <= len(old) {
+		return nil
+	}
+	var names []string
+	for _, f := range fields[len(old):] { // keepOrder has put them last
+		names = append(names, f.Name)
+	}
+	return &names
+}
+
 // fieldNamed returns the position of a field, or -1.
 func fieldNamed(fields []Field, name string) int {
 	return slices.IndexFunc(fields, func(f Field) bool { return f.Name == name })

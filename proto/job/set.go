@@ -32,7 +32,7 @@ func applySet(root *yaml.Node, number int, text string) error {
 // putValue is applySet for a value that has been parsed.
 func putValue(root *yaml.Node, number int, path string, value *yaml.Node) error {
 	mark(value, -number)
-	path, done, err := byIndex(root, path, number, value.ShortTag() == "!!null" && value.Value != "")
+	path, done, err := byIndex(root, path, number, value)
 	if done || err != nil {
 		return err
 	}
@@ -85,9 +85,9 @@ const overrides = "spec.embedding.fields"
 // namedLists have elements that a path may call by their names, as in spec.data.fields.price.bins.
 var namedLists = []string{"spec.data.fields", "spec.data.dense", "spec.data.tasks", "spec.model.blocks", overrides}
 
-// byIndex replaces the name of an element in a path by its index. With takeOut, it removes an element at which the path ends,
-// and reports that this is done.
-func byIndex(root *yaml.Node, path string, number int, takeOut bool) (_ string, done bool, err error) {
+// byIndex replaces the name of an element in a path by its index. If the path ends there, a mapping as the value gets that name and
+// may be a new element. For null, it removes the element and reports that this is done.
+func byIndex(root *yaml.Node, path string, number int, value *yaml.Node) (_ string, done bool, err error) {
 	at := slices.IndexFunc(namedLists, func(list string) bool { return strings.HasPrefix(path, list+".") })
 	if at < 0 {
 		return path, false, nil
@@ -116,15 +116,23 @@ func byIndex(root *yaml.Node, path string, number int, takeOut bool) (_ string, 
 		if err := applySet(root, number, fmt.Sprintf("%s[%d].name=%q", prefix, index, name)); err != nil {
 			return "", false, err
 		}
+	case index < 0 && value.Kind == yaml.MappingNode:
+		index, name = len(list.Content), rest
 	case index < 0:
 		name, _, _ = strings.Cut(rest, ".")
-		hint := "the job lists " + clip(cmp.Or(strings.Join(names, ", "), "none"))
+		hint := fmt.Sprintf("the job lists %s, and %s.%s={} adds one", clip(cmp.Or(strings.Join(names, ", "), "none")), prefix, clip(name))
 		if near := text.Nearest(name, names); near != "" {
 			hint = "did you mean " + clip(near) + "?"
 		}
 		return "", false, fmt.Errorf("%s has no element named %q; %s", prefix, short(name), hint)
 	}
-	if takeOut && rest == name {
+	if rest == name && value.Kind == yaml.MappingNode && lookUp(value, "name") == nil {
+		text := func(s string) *yaml.Node {
+			return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: s, Line: -number}
+		}
+		value.Content = append([]*yaml.Node{text("name"), text(name)}, value.Content...)
+	}
+	if rest == name && value.ShortTag() == "!!null" && value.Value != "" {
 		list.Content = slices.Delete(list.Content, index, index+1)
 		return "", true, nil
 	}

@@ -260,6 +260,7 @@ var settings = map[string]setting{
 	"spec.from.records":       {writer: byFathom},
 	"spec.from.lanes":         {writer: byFathom},
 	"spec.from.model":         {digest: neverCounts},
+	"spec.from.new_fields":    {writer: byFathom},
 	"spec.from.new_layers":    {writer: byEither},
 	"spec.from.replaces":      {writer: byFathom, digest: neverCounts},
 	"spec.from.replaces_hash": {writer: byFathom},

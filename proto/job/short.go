@@ -44,7 +44,8 @@ func Complete(file string, text []byte, sets []string, propose func(given *Job) 
 	var early []string // the others address fields that may not be there yet
 	for _, set := range sets {
 		path, _, _ := strings.Cut(FullPath(set), "=")
-		if !strings.HasPrefix(path, "spec.data.fields.") && !strings.HasPrefix(path, "spec.data.fields[") {
+		addresses := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
+		if !slices.ContainsFunc([]string{"spec.data.fields.", "spec.data.fields[", "spec.data.dense."}, addresses) {
 			early = append(early, set)
 		}
 		if !slices.ContainsFunc(proposedSettings, func(name string) bool { return within(path, "spec.data."+name) }) {

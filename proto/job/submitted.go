@@ -17,7 +17,7 @@ func (j *Job) AsSubmitted(stored *Job) *Job {
 	if err != nil {
 		return s // it is another job, and the comparison shows in what
 	}
-	next.Spec.From.NewLayers, next.Spec.From.ZeroRows = from.NewLayers, from.ZeroRows
+	next.Spec.From.KeepFindings(from)
 	if s.Spec.Data.Identity.By == "" && stored.Spec.Data.Identity.By == "" { // it was not inherited
 		next.Spec.Data.Identity.By, next.Spec.Data.Identity.Chosen = "", stored.Spec.Data.Identity.Chosen
 	}

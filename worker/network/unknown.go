@@ -76,8 +76,8 @@ func (m *Unknown) Last() *Lookup { return m.last }
 // Fields returns the fields of the model.
 func (m *Unknown) Fields() []job.Field { return m.fields }
 
-// Notices says which values have no row, and why that may be.
-func (m *Unknown) Notices() []dataset.Notice {
+// Notices says which values have no row, and why that may be. It leaves out some fields.
+func (m *Unknown) Notices(except ...string) []dataset.Notice {
 	var never, rare []dataset.UnknownValues
 	for _, u := range m.Shares() {
 		field := slices.IndexFunc(m.fields, func(f job.Field) bool { return f.Name == u.Field })
@@ -85,7 +85,7 @@ func (m *Unknown) Notices() []dataset.Notice {
 			continue
 		}
 		tables, comeAndGo := m.plan.Holders(field)
-		if slices.ContainsFunc(tables, func(t int) bool { return m.removalExplains(t, u) }) {
+		if slices.Contains(except, u.Field) || slices.ContainsFunc(tables, func(t int) bool { return m.removalExplains(t, u) }) {
 			continue
 		}
 		if comeAndGo {

@@ -81,7 +81,8 @@ func (t *Trainer) NewValues(ctx context.Context) ([]dataset.Notice, error) {
 	if gate := t.cfg.Job.Spec.Gate.Filled(); t.cfg.Job.Gated() && gate.Accepts() && !gate.Skips(job.CheckUnknown) {
 		return drift, err // a follower's gate knows the usual share of new values, so nobody has to be asked about them
 	}
-	return append(m.Notices(), drift...), err
+	newFields := cmp.Or(t.cfg.Job.Spec.From.NewFields, new([]string))
+	return append(m.Notices(*newFields...), drift...), err
 }
 
 // withClock returns a job's data with its time column marked, which outgrows its bins every day. An update has given up the holdout

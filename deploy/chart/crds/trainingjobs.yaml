@@ -1560,6 +1560,13 @@ spec:
                       or a model store. It is a URL, or a directory that all processes
                       reach by the same path.'
                     type: string
+                  new_fields:
+                    description: Filled in by fathom. It names the fields that the
+                      earlier model lacks, whose unknown values are no cause for a
+                      warning.
+                    items:
+                      type: string
+                    type: array
                   new_layers:
                     description: Allows a change of the job after which layers begin
                       again with random weights. fathom then sets it to whether the

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/report"
 )
@@ -39,7 +40,36 @@ type Kept struct {
 	// Dir is the working directory, which may be gone.
 	Dir  string `json:"dir"`
 	Data string `json:"data"` // where its data were
+	// Given is the job before the defaults that follow from the data. Runs of earlier releases lack it.
+	Given json.RawMessage `json:"given,omitempty"`
+	// Changes are set by Compare.
+	Changes []string `json:"changes,omitempty"`
 	*report.Run
+}
+
+// Compare gives each run the settings in which it differs from the last earlier run with its job's name or its training files.
+// An update is compared only with updates. The newest run comes first.
+func Compare(all []*Kept) {
+	var earlier []*job.Job
+	for _, k := range slices.Backward(all) {
+		spec := k.Given
+		if len(spec) == 0 {
+			spec = k.Spec
+		}
+		j, err := job.FromJSON(spec)
+		if err != nil {
+			continue // another release has written it
+		}
+		for _, before := range slices.Backward(earlier) {
+			d, was := j.Spec.Data, before.Spec.Data
+			related := before.Metadata.Name == j.Metadata.Name || d.Root == was.Root && slices.Equal(d.Train, was.Train)
+			if related && (before.Spec.From == nil) == (j.Spec.From == nil) {
+				k.Changes = job.Edits(before, j)
+				break
+			}
+		}
+		earlier = append(earlier, j)
+	}
 }
 
 // Dir is where the runs of this user are kept.
