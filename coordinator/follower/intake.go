@@ -59,6 +59,7 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	link := &changed[len(changed)-1]
 	if link.Job == "" {
 		link.Steady = head == nil || head.Steady
+		link.SharedOptimizer = head == nil || head.SharedOptimizer
 		link.Accepts = link.Table && (head == nil || head.Accepts)
 	}
 	from, err := m.origin(ctx, f, head)

@@ -25,6 +25,7 @@ func (f *follower) readJob() (err error) {
 func (f *follower) jobOf(l, head *chain.Link, from string, files named) (*job.Job, error) {
 	learned, quiet := splitQuiet(l.Files, head != nil && f.job.Spec.Data.Events != nil)
 	in := job.Input{Name: f.jobName(l), Data: trainingOn(learned), Unlearned: quiet, Steady: f.updates(l) != nil, Accepts: l.Accepts}
+	in.Unshared = !l.SharedOptimizer
 	if files.snapshot != nil {
 		in.Data.Train = files.patterns
 		// Among the parts of a period, the order of files is no order of time.
@@ -46,7 +47,7 @@ func (f *follower) jobOf(l, head *chain.Link, from string, files named) (*job.Jo
 
 // freshJob is the job that retrains the model of a link from scratch on some files.
 func (f *follower) freshJob(head *chain.Link, files named, shift job.LabelShift) (*job.Job, error) {
-	return f.nextJob(job.ForRetraining, job.Input{Name: f.freshName(head), Data: job.Data{Train: files.patterns}, Shift: shift})
+	return f.nextJob(job.ForRetraining, job.Input{Name: f.freshName(head), Data: job.Data{Train: files.patterns}, Shift: shift, Unshared: !head.SharedOptimizer})
 }
 
 func (f *follower) nextJob(purpose job.Purpose, in job.Input) (*job.Job, error) {

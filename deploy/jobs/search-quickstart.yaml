@@ -31,6 +31,7 @@ spec:
     lanes: 4
     seed: 1
     optimizer: {name: adam, learning_rate: 0.003}
+    dense_optimizer: {}  # the network keeps its default rate
     embedding_init: {kind: normal, scale: 0.01}
   search:
     strategy: evolution

@@ -50,6 +50,8 @@ const (
 	autoEmbeddingDim = "model.embedding_dim"
 	// autoTables is open where the job goes on from a model, whose layout it then has.
 	autoTables = "embedding.tables"
+	// autoShared has no rule. It is open where the network shares the optimizer of the rows, so that a job which has begun keeps its own.
+	autoShared = denseOptimizer
 
 	rowOptimizer   = "train.optimizer"
 	denseOptimizer = "train.dense_optimizer"
@@ -68,7 +70,7 @@ const (
 
 // mayBeOpen reports whether Spec.Auto may name a setting.
 func mayBeOpen(path string) bool {
-	others := []string{autoShards, autoTables, autoEmbeddingDim, autoBatchNorm}
+	others := []string{autoShards, autoTables, autoEmbeddingDim, autoBatchNorm, autoShared}
 	return hasRule(path) || slices.Contains(others, path) || slices.Contains(onceOpen, path)
 }
 
@@ -83,6 +85,7 @@ func (j *Job) leaveOpen(given func(path string) bool) {
 	setDefault(&s.Defaults, DefaultsByRules)
 	var paths []string
 	if j.FollowsRules() {
+		given = s.shareOptimizer(given)
 		paths = s.prepareForRules(given)
 	} else {
 		paths = s.prepareWithoutRules()
@@ -111,6 +114,9 @@ func (s *Spec) prepareForRules(given func(path string) bool) (paths []string) {
 		if valueAt(reflect.ValueOf(s), rule.path).IsValid() && (rule.path != autoSettled || s.From != nil) { // only warm starts have it
 			paths = append(paths, rule.path)
 		}
+	}
+	if given(rowOptimizer + ".name") {
+		paths = append(paths, autoShared)
 	}
 	return paths
 }

@@ -46,6 +46,9 @@ func (j *Job) Gated() bool {
 	return *j.Spec.Gate.Filled().Enabled && j.Spec.Data.Format != FormatSynthetic
 }
 
+// Checks reports whether the publishing gate applies a check to the job.
+func (j *Job) Checks(check string) bool { return j.Gated() && !j.Spec.Gate.Filled().Skips(check) }
+
 // Filled returns the thresholds with their defaults, also for a job that has none.
 func (given *Gate) Filled() Gate {
 	g := *cmp.Or(given, &Gate{})

@@ -33,6 +33,8 @@ type Input struct {
 	Steady bool
 	// Accepts turns on spec.gate.accept_lasting for an update, unless the job decides that itself.
 	Accepts bool
+	// Unshared keeps the settings of a named optimizer from the network, as releases up to 0.10 did.
+	Unshared bool
 	// Shuffled gives up the order of time.
 	Shuffled bool
 	// Window is the label delay of an update whose job has none: see Since.
@@ -42,7 +44,12 @@ type Input struct {
 }
 
 // Next derives the job that follows an earlier one. That job keeps a checkpoint of its model, for the one after it.
-func Next(earlier *Source, purpose Purpose, in Input) (*Source, error) {
+func Next(earlier *Source, purpose Purpose, in Input) (_ *Source, err error) {
+	if in.Unshared {
+		if earlier, err = earlier.unshared(); err != nil {
+			return nil, err
+		}
+	}
 	switch purpose {
 	case ForUpdate:
 		return earlier.update(in)

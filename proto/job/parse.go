@@ -40,7 +40,21 @@ func ParseStored(file string, text []byte, sets []string) (*Job, error) {
 
 // ParseGiven is Parse, and reports what was given.
 func ParseGiven(file string, text []byte, sets []string) (*Job, Given, error) {
-	return parse(file, text, sets, false)
+	d, root, err := newDecoder(file, text, sets)
+	if err != nil {
+		return nil, nil, err
+	}
+	j, given, err := d.parse(root, false)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, f := range j.starvingRates(given) { // not for a Source, which may be that of a follower that has begun
+		d.add(f)
+	}
+	if len(d.faults) > 0 {
+		return nil, nil, d.sorted()
+	}
+	return j, given, nil
 }
 
 // newDecoder returns a decoder for a text, and the text's tree as the sets have changed it.

@@ -25,7 +25,7 @@ type Preview struct {
 
 // Preview works out the defaults for data of a size, whose records are 0 if they are unknown. The job must be valid.
 func (j *Job) Preview(given Given, size Size) *Preview {
-	j = j.withStateFor(size.IDs + size.Waiting)
+	j = j.withStateFor(size.IDs + size.Waiting).without(autoShared) // the file that is written spells out both optimizers
 	p := &Preview{Job: j, given: given, ruled: j.Spec.Auto, ruledMark: "default"}
 	if size.Records > 0 {
 		uncertain := []string{autoSample, autoMinDelta, autoFMFields, autoFMScale, rowOptimizer + autoDecay, autoBiasRate, autoBiasInit}

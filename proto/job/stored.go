@@ -2,6 +2,7 @@ package job
 
 import (
 	"encoding/json"
+	"errors"
 	"reflect"
 	"slices"
 	"strings"
@@ -63,6 +64,9 @@ func (j *Job) predates(path string) bool {
 	if path == autoCompute {
 		return !j.LeavesOpen(path) && j.Spec.Train.Compute == model.F32
 	}
+	if path == autoShared {
+		return !j.LeavesOpen(path)
+	}
 	value := valueAt(reflect.ValueOf(&j.Spec), path)
 	added := strings.HasSuffix(path, autoVersion) || path == autoLinearRate || path == autoState || path == autoSettled || path == autoSample
 	return added && !slices.Contains(j.Spec.Auto, path) && value.IsValid() && value.IsZero()
@@ -76,13 +80,35 @@ func withoutFirstDefaults(root *yaml.Node) {
 	}
 }
 
-// UpgradeJSON does the same for a job file in JSON, as the operator stores it.
+// unshared returns the file of a follower that has begun before a named optimizer held for the network too, with the meaning that it had then.
+func (s *Source) unshared() (*Source, error) {
+	j, err := s.Job()
+	if err != nil || !j.LeavesOpen(autoShared) {
+		return s, err
+	}
+	return s.with(edit{"spec." + denseOptimizer, struct{}{}})
+}
+
+// namingLAMB writes out the optimizers of a stored job file whose learning rates are refused today without a name.
+func namingLAMB(root *yaml.Node) error {
+	j, given, err := decoderOf("", root, nil).parse(cloneTree(root), false)
+	if err != nil || len(j.starvingRates(given)) == 0 {
+		return nil // the caller parses the file, and reports its faults
+	}
+	return errors.Join(applySet(root, 1, "spec."+rowOptimizer+".name="+j.Spec.Train.Optimizer.Name),
+		applySet(root, 1, "spec."+denseOptimizer+".name="+j.Spec.Train.DenseOptimizer.Name))
+}
+
+// UpgradeJSON makes a job file in JSON, as the operator has stored it, valid today.
 func UpgradeJSON(text []byte) ([]byte, error) {
 	root, err := parseTree("", text)
 	if err != nil {
 		return nil, err
 	}
 	withoutFirstDefaults(root)
+	if err := namingLAMB(root); err != nil {
+		return nil, err
+	}
 	var file any
 	if err := root.Decode(&file); err != nil {
 		return nil, err

@@ -105,6 +105,8 @@ type Link struct {
 	Anew bool `json:"anew,omitempty"`
 	// Steady: spec.updates is on by default. A chain that an earlier release has begun goes on without it.
 	Steady bool `json:"steady,omitempty"`
+	// SharedOptimizer: an optimizer that the job names holds for the network too. An earlier release's chain goes on without that.
+	SharedOptimizer bool `json:"shared_optimizer,omitempty"`
 	// Accepts is the same for spec.gate.accept_lasting.
 	Accepts bool `json:"accepts,omitempty"`
 	// Table: its files go by periods. Since is the time from which on its job takes their records, or 0 for all.

@@ -93,7 +93,7 @@ def network(**arguments: Any) -> Json:
     adam = None if rate is None else {"name": "adam", "learning_rate": rate}
     named = {f"model.{key}": arguments[key] for key in ("embedding_dim", "hidden", "dropout")}
     named |= {"model.name": arguments["model"], "train.batch_size": arguments["batch_size"]}
-    named |= {"train.optimizer": adam, "train.dense_optimizer": adam}
+    named |= {"train.optimizer": adam}
     return {path: value for path, value in named.items() if value is not None}
 
 
