@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -79,27 +80,47 @@ func (d *derivatives) add(more derivatives) {
 	d.curvature += more.curvature
 }
 
-// gain estimates by how much a new term would lower the summed loss of held-out records, with its best penalty.
-func (m *additive) gain(c coded) (gain float64, penalty float32) {
-	var slope, bend [len(penalties)]float64 // of the loss along a Newton step
+// newtonStep has the slope and the curvature of the held-out log likelihood, along the first step for the weights of a new term.
+type newtonStep struct {
+	slope, bend float64
+	penalty     int // in penalties
+}
+
+func (s newtonStep) gain() float64 { return newtonGain(s.slope, s.bend) }
+
+// along returns the step of a new term with each penalty.
+func (m *additive) along(c coded) (steps [len(penalties)]newtonStep) {
 	for _, o := range m.outputs {
 		trained, held := o.sumTrained(c, m.room), o.sumHeld(c, m.room)
 		for v := range held {
 			for k, h := range &held[v] {
 				for j := 0; j < len(penalties) && h.residual != 0; j++ {
 					step := trained[v][k].residual / (trained[v][k].curvature + penalties[j])
-					slope[j] += float64(h.residual * step)
-					bend[j] += float64(h.curvature * step * step)
+					steps[j].slope += float64(h.residual * step)
+					steps[j].bend += float64(h.curvature * step * step)
 				}
 			}
 		}
 	}
-	for j, l2 := range penalties {
-		if g := newtonGain(slope[j], bend[j]); g > gain {
-			gain, penalty = g, l2
-		}
+	for j := range steps {
+		steps[j].penalty = j
 	}
-	return gain, penalty
+	return steps
+}
+
+// bestStep returns the step of a new term that gains most.
+func (m *additive) bestStep(c coded) newtonStep {
+	steps := m.along(c)
+	return slices.MaxFunc(steps[:], func(a, b newtonStep) int { return cmp.Compare(a.gain(), b.gain()) })
+}
+
+// gain estimates by how much a new term would lower the summed loss of held-out records, with its best penalty.
+func (m *additive) gain(c coded) (gain float64, penalty float32) {
+	best := m.bestStep(c)
+	if !(best.gain() > 0) {
+		return 0, 0
+	}
+	return best.gain(), penalties[best.penalty]
 }
 
 // newtonGain is by how much a loss falls along a step, or along the best part of it.
@@ -135,6 +156,16 @@ func (m *additive) add(c coded, penalty float32) *term {
 func (m *additive) fit(t *term) {
 	for i, o := range m.outputs {
 		o.step(t.codes, t.weights[i], t.penalty, m.room)
+	}
+}
+
+// fitAll fits all terms in turn, several times.
+func (m *additive) fitAll() {
+	const rounds = 4
+	for range rounds {
+		for _, t := range m.terms {
+			m.fit(t)
+		}
 	}
 }
 

@@ -45,6 +45,8 @@ type candidate struct {
 	gain float64
 	// rated marks one that would get a target statistic.
 	rated bool
+	// step is the one by which a cross was chosen.
+	step newtonStep
 	// pair has the members of a cross of two fields.
 	pair []coded
 }
@@ -93,9 +95,12 @@ func (d *Draft) choose(s *sample) {
 			made = append(made, c.fieldOf(one))
 		}
 	}
-	for _, cross := range c.findCrosses(singles) {
+	members := c.membersOf(singles)
+	crosses := c.findCrosses(members)
+	for _, cross := range crosses {
 		made = append(made, c.fieldOf(cross))
 	}
+	c.dropFleeting(made, crosses, members)
 	d.fields = append(d.fields, made...)
 }
 
@@ -133,7 +138,6 @@ func (c *chooser) measureSingle(i int) (one single) {
 // fitSingles fits the model to all fields, and gives a number few bins unless more pay. It returns the fields as they
 // would take part in a cross.
 func (c *chooser) fitSingles() (singles []candidate) {
-	const rounds = 4
 	measured := make([]single, len(c.fields))
 	c.each(len(measured), func(c *chooser, i int) {
 		if f := c.fields[i]; !f.left && !c.doubts(f) && f.Type != typeText {
@@ -150,11 +154,7 @@ func (c *chooser) fitSingles() (singles []candidate) {
 			c.model.add(one.coded, max(one.penalty, 2))
 		}
 	}
-	for range rounds {
-		for _, t := range c.model.terms {
-			c.model.fit(t)
-		}
-	}
+	c.model.fitAll()
 	singles = append(singles, c.settleTimeParts()...)
 	price := 0.0 // of finer bins
 	for _, t := range c.s.targets {
@@ -167,6 +167,9 @@ func (c *chooser) fitSingles() (singles []candidate) {
 		if gain, penalty := c.model.gain(bins); gain > price {
 			c.model.keep(bins, penalty)
 			c.refine(&c.fields[i], price)
+			if gain > c.gainMin && c.s.jagged(c.fields[i], bins) {
+				c.fields[i].EdgeWeight = 1
+			}
 		} else if f := &c.fields[i]; bins.values > 0 && len(f.of.counts) > job.DefaultBins && c.s.records < enoughRecords {
 			f.Bins = crossBins // more would only help to memorize records
 		}
@@ -240,6 +243,7 @@ func (c *chooser) settleNumbers(singles []candidate) []candidate {
 			c.fields[i], singles[k] = f.asCategory(), category
 		case adds && binned && gain > c.gainMin && (f.of.whole || gain > one.gain):
 			category.of = []int{len(c.fields)}
+			c.fields[i].EdgeWeight = 0 // the second field has the jumps
 			if c.fields = append(c.fields, c.category(f)); gain > one.gain {
 				singles = append(singles, category)
 			}
@@ -291,16 +295,21 @@ func (c *chooser) tryCross(from, member candidate, gainMin float64) candidate {
 	return cross
 }
 
-// findCrosses adds one cross after the other, always the one that gains most. It tries all pairs of the fields that say
-// most alone, and every chosen cross with one more of them.
-func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
-	byGain := func(a, b candidate) int { return cmp.Compare(b.gain, a.gain) }
+func byGain(a, b candidate) int { return cmp.Compare(b.gain, a.gain) }
+
+// membersOf returns the fields that are tried in crosses: those that say most alone.
+func (c *chooser) membersOf(singles []candidate) []candidate {
 	members := slices.DeleteFunc(slices.Clone(singles), func(one candidate) bool {
 		f := c.fields[one.of[0]]
 		return f.several() || f.ScoringValue != "" // a cross would be read only at one position, of which it has seen little
 	})
 	slices.SortStableFunc(members, byGain)
-	members = members[:min(len(members), membersMax)]
+	return members[:min(len(members), membersMax)]
+}
+
+// findCrosses adds one cross after the other, always the one that gains most. It tries all pairs of the members, and every chosen
+// cross with one more of them.
+func (c *chooser) findCrosses(members []candidate) (chosen []candidate) {
 	var open []candidate
 	tried, gainMin := map[string]bool{}, c.gainMin
 	if c.s.clock != nil {
@@ -325,14 +334,14 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 	for gained := 0.0; len(chosen) < crossesMax && len(open) > 0; {
 		// Gains fall as the model grows, so only the leader's has to be up to date.
 		slices.SortStableFunc(open, byGain)
-		var penalty float32
-		open[0].gain, penalty = c.model.gain(open[0].coded)
+		open[0].step = c.model.bestStep(open[0].coded)
+		open[0].gain = open[0].step.gain()
 		if best := open[0]; best.gain <= max(gainMin, gained*(fieldPrice+float64(rowPrice*float64(best.values)))) {
 			open = open[1:]
 		} else if len(open) == 1 || best.gain >= open[1].gain {
 			learned := c.s.clock != nil && best.pair != nil && c.model.factorizedGain(best.pair[0], best.pair[1], best.coded) > best.gain
 			open, gained = open[1:], gained+best.gain
-			c.model.keep(best.coded, penalty) // also if the network learns it, so that no other cross stands in for it
+			c.model.keep(best.coded, penalties[best.step.penalty]) // also if the network learns it, so that no other cross stands in for it
 			if learned {
 				tried := c.fieldOf(best)
 				crossed := strings.Join(tried.Cross, " and ")

@@ -92,3 +92,17 @@ func TestALeanJobHasEachColumnOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyJaggedNumbersAreSmoothedLess(t *testing.T) {
+	t.Parallel()
+	r := rand.New(rand.NewPCG(7, 8))
+	fields := chosen(t, table(strings.Fields("label jagged_count smooth_count"), 20_000, func(int) []string {
+		jagged, smooth := int(math.Exp(8*r.Float64()))-1, int(math.Exp(8*r.Float64()))-1
+		step := math.Floor(3 * math.Log(float64(1+jagged)))
+		z := math.Sin(step*step) + 1.5*math.Log(float64(1+smooth)) - 6
+		return []string{flag(r.Float64() < 1/(1+math.Exp(-z))), fmt.Sprint(jagged), fmt.Sprint(smooth)}
+	}), 20_000)
+	if fields["jagged_count"].EdgeWeight != 1 || fields["smooth_count"].EdgeWeight != 0 {
+		t.Errorf("the fields are %+v", fields)
+	}
+}

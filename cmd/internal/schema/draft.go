@@ -66,6 +66,8 @@ type Draft struct {
 	follows bool
 	// listwise says that the loss gets such a term.
 	listwise bool
+	// unpaired says that the model gets no factorization machine.
+	unpaired bool
 	// minCount is that of the embeddings, or 0 for the default.
 	minCount int
 }
@@ -313,6 +315,7 @@ func (d *Draft) divide(columns []*column, tables Tables, o Options) (s *sample, 
 	if cut || clock != nil && clock.precedes(later[clock.name]) {
 		s.clock = clock
 	}
+	s.valid = later
 	return s, later, nil
 }
 

@@ -67,7 +67,7 @@ func (f field) asNumber() field {
 
 func (f field) asCategory() field {
 	f.Type, f.Transform, f.Bins, f.unsure = "", "", 0, false
-	f.Forms = ""
+	f.Forms, f.EdgeWeight = "", 0
 	f.why = fmt.Sprintf("%d different values", len(f.of.counts))
 	if f.of.numeric() && len(f.of.counts) > fewValues {
 		f.why = fmt.Sprintf("%d different numbers, taken as ids", len(f.of.counts))

@@ -17,6 +17,8 @@ type sample struct {
 	records int64   // about how many the training files have
 	clock   *column // by which the validation records are newer than these, or nil
 	now     *column // until which the ages of other times are counted, or nil
+	// valid has the columns of the validation records by name. It is empty if those are held out at random.
+	valid map[string]*column
 	// These keep the results of the methods categories, codedNumbers, column.levels and effects.
 	coded    memo[reading, coded]
 	amounts  memo[*column, codedNumbers]

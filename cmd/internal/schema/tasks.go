@@ -120,8 +120,8 @@ func (d *Draft) modelName() string {
 		return model.SharedBottom
 	}
 	histories := len(slices.DeleteFunc(slices.Clone(d.fields), func(f field) bool { return f.Sequence == "" }))
-	if histories > 0 && d.used()-histories < 2 {
-		return "wide_deep" // DeepFM without its factorization machine, which has no pair here
+	if d.unpaired || histories > 0 && d.used()-histories < 2 {
+		return "wide_deep" // DeepFM without its factorization machine, which has no useful pair here
 	}
 	return "deepfm"
 }

@@ -216,3 +216,32 @@ func (c *column) ascending() bool {
 	}
 	return 100*falls < len(c.texts)
 }
+
+// jagged reports whether a label goes up and down between many bins of whole numbers that become rarer from the first one on.
+// Those may be ids that are numbered by their frequency, and the usual smoothing of bins would erase their effects.
+func (s *sample) jagged(f field, bins coded) bool {
+	// No bin counts for more than squareMax, so that a single step or peak does not decide.
+	const squareMax = 9
+	if !f.of.numeric() || !f.of.whole {
+		return false
+	}
+	if ls := f.of.levels(s); !ls.counted() || slices.ContainsFunc(ls, func(l level) bool { return l.n > ls[0].n }) {
+		return false
+	}
+	numbers, places := s.codedNumbers(f), make([]float64, bins.values)
+	for i, bin := range bins.codes {
+		places[bin] = numbers.numbers[numbers.codes[i]]
+	}
+	order := slices.DeleteFunc(ascending(places), func(bin int) bool { return math.IsNaN(places[bin]) })
+	return slices.ContainsFunc(s.targets, func(t *target) bool {
+		all := slices.DeleteFunc(pick(t.tallies(bins), order), func(a tally) bool { return a.n < frequentLevel })
+		var chiSquare, free float64
+		for i := 1; i+1 < len(all); i++ {
+			a, b, c := all[i-1], all[i], all[i+1]
+			off := b.mean() - (a.mean()+c.mean())/2
+			chiSquare += min(off*off/t.variance/(1/b.mass+0.25/a.mass+0.25/c.mass), squareMax)
+			free++
+		}
+		return len(all) > crossBins && chiSquare > free+squareMax+float64(2*math.Sqrt(2*free))
+	})
+}
