@@ -141,11 +141,15 @@ def yelp(places: Places) -> Splits:
     return _shuffled(rated.assign(label=(rated["rating"].astype(int) >= 4).astype(int)).drop(columns="rating"), 0.1, 0.2)
 
 
-def assistments(places: Places) -> Splits:
+def answers(folder: str) -> Source:
     """Students' answers to exercises. They have no times, so each student's are split in the order in which they were given."""
-    parts = [pd.read_csv(places.find(f"assistments09/preprocessed_data_{part}.csv"), sep="\t") for part in ("train", "test")]
-    answers = pd.concat(parts, ignore_index=True)
-    return _in_order(answers, answers.groupby("user_id")["timestamp"].rank(method="first", pct=True))
+
+    def source(places: Places) -> Splits:
+        parts = [pd.read_csv(places.find(f"{folder}/preprocessed_data_{part}.csv"), sep="\t") for part in ("train", "test")]
+        given = pd.concat(parts, ignore_index=True)
+        return _in_order(given, given.groupby("user_id")["timestamp"].rank(method="first", pct=True))
+
+    return source
 
 
 def criteo_shaped(places: Places) -> Splits:
@@ -270,6 +274,7 @@ TUNING = [
     DataSet("ads", oldest_first(drawn(generated.ads, 87_000, 0, 3000)), ids="user|ad|topic|site", clock="time", newcomers="ad", floor=0.7),
     DataSet("movielens-time", movielens_days, ids=".*Id", clock="timestamp", newcomers="userId"),
     DataSet("ratings", ratings("ratings-by-time/{}.csv"), ids=".*_id|brand", clock="timestamp", newcomers="user_id"),
+    DataSet("assistments", answers("assistments09"), "correct", ids=".*", drop="timestamp"),
     DataSet("frappe", files("frappe/{}.csv"), ids=".*"),
     DataSet("anime", files("anime/{}.csv"), ids="user|anime"),
     DataSet("movielens-1m", ratings("movielens-1m/{}.parquet"), ids=".*_id|occupation|zip_code"),
@@ -282,7 +287,7 @@ HELD_OUT_LOGS = [
     DataSet("talkingdata", talkingdata, "is_attributed", ids="ip|app|device|os|channel", drop="attributed_time"),
     DataSet("lastfm", files("lastfm/rank-{}.parquet"), ids=".*", suffix="parquet"),
     DataSet("yelp", yelp, ids=".*"),
-    DataSet("assistments", assistments, "correct", ids=".*", drop="timestamp"),
+    DataSet("statics", answers("statics"), "correct", ids=".*", drop="timestamp"),
 ]
 
 # These only report. Look at them when a change is finished, and never to choose between changes.
