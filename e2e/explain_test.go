@@ -44,6 +44,12 @@ func TestAFirstJobExplainsItsModel(t *testing.T) {
 		t.Errorf("%q is not only in the report: %v\n%s", usual, err, said)
 	}
 
+	held := work + "-held"
+	_, errs = cli(t, 65, "run", job, "--workdir", held, "--page", "off", "--set", "spec.train={epochs: 5, optimizer: {name: sgd, learning_rate: 0.000001}}")
+	if _, err := os.Stat(filepath.Join(held, "artifact")); err == nil || !strings.Contains(errs, "a logistic regression on its fields") {
+		t.Errorf("after a full training, the model is not held back for its baseline:\n%s", errs)
+	}
+
 	work += "2"
 	out, errs = cli(t, 0, "run", job, "--workdir", work, "-o", "json", "--set", "spec.model={name: lr}")
 	type scores struct{ AUC, LogLoss float64 }

@@ -94,16 +94,25 @@ func New(t Target, logit float32, heldOut func(record int) bool) *Regression {
 	return r
 }
 
+// StartFrom gives each record a logit of its own.
+func (r *Regression) StartFrom(logits []float32) {
+	for i, logit := range logits {
+		r.Records[i].Logit = logit
+	}
+	r.derive()
+}
+
 // Step makes one Newton step for the weight of each feature in turn. The objective is the summed loss plus penalty times half the
 // squared weights, and Step returns about how much it has fallen.
 func (r *Regression) Step(x Features, weights []float32, penalty float32) (gain float64) {
-	gain = r.Move(x, weights, penalty)
+	gain, _ = r.Move(x, weights, penalty)
 	r.derive()
 	return gain
 }
 
-// Move is Step, but leaves the residuals as the quadratic approximation has them. A Step must follow.
-func (r *Regression) Move(x Features, weights []float32, penalty float32) (gain float64) {
+// Move is Step, but leaves the residuals as the quadratic approximation has them. A Step must follow. It also returns the
+// degrees of freedom: each weight counts by the share in which the records determine it, and not the penalty.
+func (r *Regression) Move(x Features, weights []float32, penalty float32) (gain, freedom float64) {
 	records := r.Records
 	for f, entries := range x.entries {
 		var slope, curvature float32
@@ -119,12 +128,13 @@ func (r *Regression) Move(x Features, weights []float32, penalty float32) (gain 
 			continue
 		}
 		weights[f], gain = weights[f]+step, gain+float64(step*slope/2)
+		freedom += float64(curvature / (curvature + penalty))
 		for _, e := range entries {
 			of, move := &records[e.record], float32(step*e.value)
 			of.Logit, of.Residual = of.Logit+move, of.Residual-float32(move*of.Curvature)
 		}
 	}
-	return gain
+	return gain, freedom
 }
 
 // derive computes the residuals and curvatures from the logits.

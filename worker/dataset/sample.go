@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
@@ -61,8 +62,6 @@ func (s *Sampler) Close() error { return s.set.Close() }
 type Sample struct {
 	set *Set
 	raw Batch // of the fields that read a column
-	// Whole reports whether these are all records of the split.
-	Whole bool
 }
 
 // Sample draws about want of the rows that a split has, evenly spread and the same every time.
@@ -86,7 +85,7 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 	taken := min(len(units), max(sampleUnits, int(math.Ceil(share*float64(len(units))))))
 	keep := share * float64(len(units)) / float64(taken)
 
-	out := &Sample{set: s.set, Whole: rows <= want}
+	out := &Sample{set: s.set}
 	block.Reset(&out.raw, 0, fields)
 	place := func(i int) int { return (2*i + 1) * len(units) / (2 * taken) }
 	// Of large data, only the records that are kept are decoded. A random holdout may depend on their places.
@@ -103,10 +102,7 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 	}
 	decode := func(ctx context.Context, i int, u *source.Unit, to *decoded) (err error) {
 		to.records = u.Records
-		wanted := &unit{Unit: u, split: split, number: place(i)}
-		if to.block = s.set.taker.block(wanted); to.block == nil {
-			to.block, err = s.set.load(ctx, wanted, func(*encode.Encoder, []fault.Record, *cells.Records) {})
-		}
+		to.block, err = s.decode(ctx, &unit{Unit: u, split: split, number: place(i)})
 		return err
 	}
 	firstKeep := keep
@@ -136,7 +132,7 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 			for r := 0; r+1 < out.raw.N; r += 2 {
 				half = append(half, r+int(random.Below(uint64(i), uint64(r), 2)))
 			}
-			out.raw, out.Whole = out.Subset(half).raw, false
+			out.raw = out.Subset(half).raw
 		}
 		return nil
 	})
@@ -145,6 +141,45 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 	}
 	s.set.fixed.Apply(&out.raw)
 	return out, nil
+}
+
+// decode returns the records of a unit, from the blocks that a worker has handed over if it is among them.
+func (s *Sampler) decode(ctx context.Context, u *unit) (*block.Block, error) {
+	if b := s.set.taker.block(u); b != nil {
+		return b, nil
+	}
+	return s.set.load(ctx, u, func(*encode.Encoder, []fault.Record, *cells.Records) {})
+}
+
+// visitedRows is how many records Visit passes at a time. They stay in a near cache.
+const visitedRows = 512
+
+// Visit passes all records of a split to visit, in their order and as the model sees them. It reuses the batch.
+func (s *Sampler) Visit(ctx context.Context, split string, visit func(*Batch) error) error {
+	units, err := s.unitsOf(ctx, split, false)
+	if err != nil {
+		return err
+	}
+	decode := func(ctx context.Context, _, i int, to **block.Block) (err error) {
+		*to, err = s.decode(ctx, &unit{Unit: units[i], split: split, number: i})
+		return err
+	}
+	var b Batch
+	return parallel.InOrder(ctx, len(units), source.Decoders(), decode, func(_ int, decoded **block.Block) error {
+		for rows := range slices.Chunk(numbering.UpTo((*decoded).Rows), visitedRows) {
+			block.Reset(&b, len(rows), len(s.set.schema.Fields))
+			for _, r := range rows {
+				(*decoded).AppendRow(&b, r)
+			}
+			s.set.fixed.Apply(&b)
+			s.set.derived.Apply(&b)
+			s.set.numbers.Apply(&b)
+			if err := visit(&b); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // unitsOf cuts the files of a split into units. With some, a few files may stand for all.
@@ -191,19 +226,6 @@ func (s *Sample) Labels() []float32 { return s.raw.Labels }
 
 // Columns returns the columns that the model reads, each once.
 func (s *Sample) Columns() []string { return s.set.schema.InputColumns() }
-
-// All is Batch of all records. The result must not be changed.
-func (s *Sample) All() *Batch {
-	if len(s.raw.Targets)+len(s.raw.Dense) == 0 {
-		all := s.raw
-		if p := s.set.derived; p != nil {
-			all.Fields, all.Keys, all.Weights, all.Offsets = len(p.Fields), nil, nil, nil
-			p.Write(&all, &s.raw)
-		}
-		return &all
-	}
-	return s.Batch(numbering.UpTo(s.raw.N))
-}
 
 // Subset returns a sample of some of the records. They lie close together in it, so it is quicker to read many times.
 func (s *Sample) Subset(rows []int) *Sample {

@@ -1,18 +1,16 @@
 // Package explain adds to the result of a run what tells whether its model is any good, and why: the scores of a logistic
-// regression on the same fields, the importance of every column, and the miscalibrated segments. All take a bounded sample
-// of the data, and read only the model's rows that the sample needs.
+// regression on the same fields, the importance of every column, and the miscalibrated segments. The regression reads all records
+// of a small job. The others take a bounded sample of the data, and read only the model's rows that the sample needs.
 package explain
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"math"
 	"slices"
 	"sync"
 
-	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/proto/control"
@@ -25,16 +23,8 @@ import (
 )
 
 const (
-	// The linear baseline is trained on between so many records, if there are as many. It takes fewer after a short training,
-	// which it is not to prolong.
-	trainMin, trainMax = 30_000, 250_000
-	// trainValuesMax bounds the values of those records, so that a wide table takes fewer. Only a baseline that gets all records is
-	// an equal contest, so one that does not is bounded by sampledValuesMax.
-	trainValuesMax, sampledValuesMax = 4_000_000, 1_250_000
-	// scoredRecords is the most records of a split on which the models are compared.
+	// scoredRecords is the most records that are drawn from a split.
 	scoredRecords = 200_000
-	// choosingRecords is the most validation records by which the baseline's penalty is chosen.
-	choosingRecords = 20_000
 	// To find held-out records, the others must be decoded, too. About a decodedShare of the trained samples are, unless that
 	// is less than decodedMin or yields less than heldMin.
 	decodedShare, decodedMin, heldMin = 8, 300_000, 20_000
@@ -54,12 +44,9 @@ func Add(ctx context.Context, r *report.Result, j *job.Job, a *artifact.Artifact
 	if j.Spec.From != nil {
 		s.work = int64(r.Splits["train"])
 	}
-	// The baseline begins first, because it is prepared and fitted on one core.
-	prepared := prepareBaseline(ctx, r, j, trained, s)
-	defer prepared() // compare may fail before it waits
 	segmented := beginSegments(ctx, r, a, trained, s)
-	compared := compare(ctx, r, a, trained, s, prepared)
-	err = cmp.Or(segmented(), compared, addLoggedOrder(ctx, r, trained.Spec.Data))
+	measured := addImportance(ctx, r, a, trained, s)
+	err = cmp.Or(segmented(), measured, addLoggedOrder(ctx, r, trained.Spec.Data))
 	r.Warnings = append(r.Warnings, newIDWarnings(r, j)...)
 	return errors.Join(err, data.Close())
 }
@@ -96,53 +83,13 @@ func (s *samples) held(ctx context.Context, split string) (_ *dataset.Sample, er
 	return s.drawn[split], err
 }
 
-// training returns the sample on which the linear baseline is trained.
-func (s *samples) training(ctx context.Context, d job.Data) (*dataset.Sample, error) {
-	rows := int64(float64(s.rows["train"]) / max(d.NegativeRate, 1e-9))
-	fields := int64(len(d.ResolvedFields()))
-	want := min(s.work/2, trainMax, trainValuesMax/fields)
-	if want < rows {
-		want = min(want, sampledValuesMax/fields)
-	}
-	return s.Sample(ctx, "train", rows, max(trainMin, want))
-}
-
 // comparedSplits returns those on which the model has scores that can be compared.
 func comparedSplits(r *report.Result) []string {
 	return slices.DeleteFunc([]string{"valid", "test"}, func(split string) bool { q, ok := r.Measured()[split]; return !ok || !q.Informative() })
 }
 
-// prepareBaseline draws the training records of the linear baseline, and prepares them beside the caller. wait returns nil if the
-// job gets no baseline.
-func prepareBaseline(ctx context.Context, r *report.Result, j, trained *job.Job, data *samples) (wait func() (*baseline, error)) {
-	d, splits := trained.Spec.Data, comparedSplits(r)
-	if len(splits) == 0 || j.Spec.From != nil || len(d.Tasks)+len(d.Dense) > 0 { // it would see less than the model, or predict something else
-		return func() (*baseline, error) { return nil, nil }
-	}
-	var train *dataset.Sample
-	var err error
-	if d.Holdout != nil { // the first sample from the training files chooses the files of all others
-		_, err = data.held(ctx, cmp.Or(segmentedSplit(r, trained), splits[0]))
-	}
-	if err == nil {
-		train, err = data.training(ctx, d)
-	}
-	var l *baseline
-	built := beside(func() error {
-		if err == nil && bothLabels(train.Labels()) {
-			l = newBaseline(train.All())
-			l.whole = train.Whole
-		}
-		return err
-	})
-	return func() (*baseline, error) {
-		err := built()
-		return l, err
-	}
-}
-
-// compare adds the feature importance, and the linear baseline if one is prepared.
-func compare(ctx context.Context, r *report.Result, a *artifact.Artifact, trained *job.Job, data *samples, prepared func() (*baseline, error)) (err error) {
+// addImportance adds the feature importance, if the model has scores on a split.
+func addImportance(ctx context.Context, r *report.Result, a *artifact.Artifact, trained *job.Job, data *samples) error {
 	splits := comparedSplits(r)
 	if len(splits) == 0 {
 		return nil
@@ -151,83 +98,12 @@ func compare(ctx context.Context, r *report.Result, a *artifact.Artifact, traine
 	if err != nil {
 		return err
 	}
-	held := map[string]*dataset.Sample{}
-	for _, split := range splits {
-		if held[split], err = data.held(ctx, split); err != nil {
-			return err
-		}
-	}
-	measured := beside(func() (err error) {
-		r.Importance, err = importance(ctx, m, splits[0], held[splits[0]], data.work)
-		return err
-	})
-	defer func() { err = cmp.Or(measured(), err) }()
-	l, err := prepared()
-	if l == nil {
-		return err
-	}
-	return addLinear(ctx, r, m, l, maps.Clone(held), measured)
-}
-
-// addLinear trains the linear baseline and compares the model with it. measured waits for the importance.
-func addLinear(ctx context.Context, r *report.Result, m *probe.Model, l *baseline, held map[string]*dataset.Sample, measured func() error) error {
-	maps.DeleteFunc(held, func(_ string, s *dataset.Sample) bool { return !bothLabels(s.Labels()) })
-	var valid func() (eval.Result, error)
-	if s := held["valid"]; s != nil {
-		valid = l.scorer(ctx, s, drawRows(s, choosingRecords))
-	}
-	penalty, err := l.fit(ctx, valid)
+	held, err := data.held(ctx, splits[0])
 	if err != nil {
 		return err
 	}
-	measured() // what is scored beside it would get only a share of the cores; the caller reports its error
-	compared := map[string]report.Comparison{}
-	for split, s := range held {
-		q, n := r.Measured()[split], len(s.Labels())
-		c := report.Comparison{Samples: uint64(n), Model: report.Scores{AUC: float64(q.AUC), LogLoss: q.LogLoss}}
-		if !s.Whole {
-			score, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, mixed(s, numbering.UpTo(n), numbering.UpTo(n), ""))
-			if err != nil {
-				return err
-			}
-			c.Model = report.Scores{AUC: score.AUC, LogLoss: score.LogLoss}
-		}
-		linear, err := l.scoreAll(ctx, s)
-		if err != nil {
-			return err
-		}
-		c.Linear, c.Constant = &report.Scores{AUC: linear.AUC, LogLoss: linear.LogLoss}, report.ConstantScores(linear.MeanLabel)
-		if c.LinearLead() != "" { // otherwise the model need not score the records again
-			if c.Chance, err = l.chance(ctx, m, s); err != nil {
-				return err
-			}
-		}
-		compared[split] = c
-	}
-	r.AddLinear(report.Linear{Samples: uint64(len(l.Records)), Sampled: !l.whole, L2: penalty}, compared, m.Job.Spec.Model.Name, m.Job.Spec.Budget.Serves())
-	return nil
-}
-
-// chanceErrors is how many standard errors of a difference chance explains. Two metrics are compared on two splits, so it is more than two.
-const chanceErrors = 3
-
-// chance returns the differences between the scores of the baseline and of a model that the choice of a sample's records can cause.
-func (l *baseline) chance(ctx context.Context, m *probe.Model, s *dataset.Sample) (report.Scores, error) {
-	all := numbering.UpTo(len(s.Labels()))
-	batches := mixed(s, all, all, "")
-	ofModel, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, batches)
-	if err != nil {
-		return report.Scores{}, err
-	}
-	var predictions, weights []float32
-	var c coded
-	for _, b := range batches {
-		l.code(&c, b)
-		predictions = l.predict(predictions, c)
-		weights = append(weights, b.Samples...)
-	}
-	own := probe.NewScore(m.Job.Head(), predictions, s.Labels(), weights...)
-	return report.Scores{AUC: chanceErrors * own.AUCError(ofModel), LogLoss: chanceErrors * own.LogLossError(ofModel)}, nil
+	r.Importance, err = importance(ctx, m, splits[0], held, data.work)
+	return err
 }
 
 // spare has batches that have been scored. New memory costs more than filling them.

@@ -1,6 +1,7 @@
 package finish
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/fathom-train/fathom/proto"
@@ -13,6 +14,7 @@ import (
 // left to wait for. It only saves time: if it fails, Explain begins anew.
 type EarlyExplanation struct {
 	measured string
+	baseline *baseline
 	cancel   context.CancelFunc
 	// done is closed when it has ended. found is nil after a failure, and has only the warnings of the explanation.
 	done  chan struct{}
@@ -29,6 +31,9 @@ func ExplainEarly(ctx context.Context, s *proto.JobStatus, dataRoot string) *Ear
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	e := &EarlyExplanation{measured: measured, cancel: cancel, done: make(chan struct{})}
 	m, err := New(s, dataRoot)
+	if err == nil {
+		e.baseline = m.baseline
+	}
 	go func() {
 		defer close(e.done)
 		if err == nil && m.explainMeasured(ctx) == nil {
@@ -52,20 +57,28 @@ func (m *Model) explainMeasured(ctx context.Context) error {
 	return m.explain(ctx, nil)
 }
 
+// Continue has a model use the explanation that was begun for it, which may be nil.
+func (m *Model) Continue(e *EarlyExplanation) {
+	if e != nil && e.measured == m.Measured {
+		m.early = e
+		m.baseline = cmp.Or(e.baseline, m.baseline)
+	}
+}
+
 // Stop ends it, and waits until its scratch files are gone.
 func (e *EarlyExplanation) Stop() {
 	e.cancel()
 	<-e.done
 }
 
-// addTo waits for the explanation, and reports whether it is that of a model. It may be called on nil.
+// addTo waits for the explanation, and reports whether it has succeeded. It may be called on nil.
 func (e *EarlyExplanation) addTo(ctx context.Context, m *Model) bool {
 	if e == nil {
 		return false
 	}
 	defer context.AfterFunc(ctx, e.cancel)()
 	<-e.done
-	if e.found == nil || e.measured != m.Measured {
+	if e.found == nil {
 		return false
 	}
 	r := m.Result

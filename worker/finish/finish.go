@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/proto"
@@ -31,8 +32,9 @@ type Model struct {
 	gate.Candidate
 	// Destination is the directory in which a local run delivers the model, if it passes the publishing gate.
 	Destination string
-	// Early is the explanation that was begun during the final stage, or nil.
-	Early *EarlyExplanation
+	// early is the explanation that was begun during the final stage, or nil.
+	early    *EarlyExplanation
+	baseline *baseline
 	// snapshot keeps files that have arrived since the job began out of all steps.
 	snapshot discovery.Snapshot
 	status   *proto.JobStatus
@@ -57,7 +59,9 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 		c.Recommender = r.Recommender
 		c.WorseThanConstant = r.WorseThanConstant(j, s.GetSplits())
 	}
-	return &Model{Result: r, Candidate: c, snapshot: s.GetSnapshot(), status: s}, err
+	m := &Model{Result: r, Candidate: c, baseline: &baseline{job: j}, snapshot: s.GetSnapshot(), status: s}
+	m.Baseline = m.behindBaseline
+	return m, err
 }
 
 // Export writes the model to dir. One with a serving budget comes from its checkpoint, which tells how often values occur,
@@ -134,7 +138,7 @@ func (m *Model) Explainable() bool {
 // Explain adds what is measured with the data and the exported model, or with the model before its final stage. The model
 // does not depend on it, so a failure is a warning.
 func (m *Model) Explain(ctx context.Context) {
-	if m.Result.Artifact == nil || !m.Explainable() || m.Early.addTo(ctx, m) {
+	if m.Result.Artifact == nil || !m.Explainable() || m.early.addTo(ctx, m) {
 		return
 	}
 	m.Unexplained(withArtifact(ctx, m.Result.Artifact.Dir, func(a *artifact.Artifact) error { return m.explain(ctx, a) }))
@@ -175,7 +179,15 @@ func (m *Model) explainBy(ctx context.Context, a *artifact.Artifact) error {
 	r := m.Result
 	ctx = m.snapshot.Pin(ctx)
 	defer r.CompareExported()
-	return cmp.Or(r.CountKept(ctx, m.Job, a, trained), explain.Add(ctx, r, m.Job, a, trained))
+	m.baseline = cmp.Or(m.baseline, &baseline{job: trained}) // the Job of a trial has no fitted transforms
+	var linear *report.Linear
+	var untrained error
+	var training sync.WaitGroup
+	training.Go(func() { linear, untrained = m.linear(ctx) }) // it takes only one core
+	err = cmp.Or(r.CountKept(ctx, m.Job, a, trained), explain.Add(ctx, r, m.Job, a, trained))
+	training.Wait()
+	r.AddLinear(linear, m.Job)
+	return cmp.Or(err, untrained)
 }
 
 // Unexplained adds a warning with the reason why the explanation is incomplete, unless that is nil.

@@ -86,15 +86,15 @@ func TestAnEarlyExplanationCountsOnlyIfItHasSucceeded(t *testing.T) {
 	}
 	m.Measured = filepath.Join(t.TempDir(), "gone")
 	s.FinalStage = &proto.FinalStage{Measured: m.Measured}
-	m.Early = ExplainEarly(t.Context(), s, "")
-	defer m.Early.Stop()
+	m.Continue(ExplainEarly(t.Context(), s, ""))
+	defer m.early.Stop()
 	m.Explain(t.Context())
 	if w := m.Result.Warnings; len(w) != 1 || !strings.Contains(w[0], "gone") {
 		t.Errorf("without the checkpoint, the warnings are %q", w)
 	}
-	m.Early.found = &report.Result{Importance: &report.Importance{Split: "valid"}, Warnings: []string{"early"}}
+	m.early.found = &report.Result{Importance: &report.Importance{Split: "valid"}, Warnings: []string{"early"}}
 	m.Explain(t.Context())
-	if w := m.Result.Warnings; len(w) != 2 || w[1] != "early" || m.Result.Importance != m.Early.found.Importance {
+	if w := m.Result.Warnings; len(w) != 2 || w[1] != "early" || m.Result.Importance != m.early.found.Importance {
 		t.Errorf("the result has %q and %+v", w, m.Result.Importance)
 	}
 }

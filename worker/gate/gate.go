@@ -38,6 +38,8 @@ type Candidate struct {
 	MeasuredAUC float64
 	// WorseThanConstant are the failures that the job's own held-out scores show.
 	WorseThanConstant []report.GateFailure
+	// Baseline returns the failure of a model that is clearly behind its linear baseline. It reads the data.
+	Baseline func(context.Context) ([]report.GateFailure, error)
 	// Recommender is the report of an event log, or nil.
 	Recommender *report.Recommender
 	// Open, if set, is asked first for the model at a location: this one's, or the one that it continues from. It may
@@ -60,7 +62,7 @@ type Candidate struct {
 func Judge(ctx context.Context, c Candidate) (*report.Verdict, error) {
 	measureOnly := !c.Followed && c.Job.Spec.From == nil
 	if !c.Job.Gated() || measureOnly && cmp.Or(c.Artifact, c.Checkpoint) == "" {
-		return c.ByOwnScores(), nil
+		return c.ByScores(ctx)
 	}
 	// A verdict stands, even if the files have changed since. But the store may have got its first model meanwhile, and a
 	// run may be published to any store at any time.
@@ -79,10 +81,18 @@ func Judge(ctx context.Context, c Candidate) (*report.Verdict, error) {
 
 // ByOwnScores returns the verdict on a model that is worse than a constant, and nil for any other. It reads neither the data nor the model.
 func (c Candidate) ByOwnScores() *report.Verdict {
-	if len(c.WorseThanConstant) == 0 || !c.Job.Gated() || c.Job.Spec.Gate.Filled().Skips(job.CheckModelLogLoss) {
+	if len(c.WorseThanConstant) == 0 || !c.Job.Checks(job.CheckModelLogLoss) {
 		return nil
 	}
 	return &report.Verdict{Failures: c.WorseThanConstant}
+}
+
+// ByScores is ByOwnScores, but also fails a model that is clearly behind its linear baseline.
+func (c Candidate) ByScores(ctx context.Context) (_ *report.Verdict, err error) {
+	if len(c.WorseThanConstant) == 0 && c.Baseline != nil && c.Job.Checks(job.CheckModelLogLoss) {
+		c.WorseThanConstant, err = c.Baseline(ctx)
+	}
+	return c.ByOwnScores(), err
 }
 
 // examination is the state of one verdict in the making.
@@ -184,7 +194,10 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 		e.note("the update has fewer than %d new positive interactions, so its events are not compared with those of other files", leastRecords)
 	}
 	// An update that is no worse than the current model is the better choice, even on a day on which both lose to a constant.
-	scores := c.ByOwnScores()
+	scores, err := c.ByScores(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("publishing gate: %w", err)
+	}
 	if scores != nil && (c.Job.Spec.From == nil || e.verdict.Models == nil && !e.converged) {
 		e.verdict.Failures = append(e.verdict.Failures, scores.Failures...)
 	}

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"strings"
 	"testing"
 )
 
@@ -18,17 +17,6 @@ func TestABaselineWinsOnlyBeyondChance(t *testing.T) {
 			if (len(warnings) > 0) != wins {
 				t.Errorf("%s of %d records: %q", name, records, warnings)
 			}
-		}
-	}
-}
-
-func TestTheLinearBaselineWinsOnlyBeyondChance(t *testing.T) {
-	t.Parallel()
-	for chance, want := range map[Scores]string{{0.02, 0.02}: "", {0.005, 0.02}: "auc 0.7100", {0.02, 0.005}: "log loss 0.5900"} {
-		var r Result
-		r.AddLinear(Linear{}, map[string]Comparison{"test": {Model: Scores{0.7, 0.6}, Linear: &Scores{0.71, 0.59}, Chance: chance}}, "fm", false)
-		if got := strings.Join(r.Warnings, ""); !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("with a chance of %v: %q, want %q", chance, got, want)
 		}
 	}
 }

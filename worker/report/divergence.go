@@ -50,7 +50,7 @@ func (r *Result) warnOfScores(warnings ...string) {
 
 // leaveToGate drops the warnings of a model that the publishing gate fails for its loss, because that failure says it all.
 func (r *Result) leaveToGate(j *job.Job, splits []*proto.SplitInfo) {
-	if j.Gated() && !j.Spec.Gate.Filled().Skips(job.CheckModelLogLoss) && len(r.WorseThanConstant(j, splits)) > 0 {
+	if j.Checks(job.CheckModelLogLoss) && len(r.WorseThanConstant(j, splits)) > 0 {
 		r.Warnings, r.Diagnosed = nil, true
 	}
 }

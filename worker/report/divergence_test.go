@@ -86,7 +86,7 @@ func TestAFailedTrainingGetsOneMessage(t *testing.T) {
 		r.addDivergence(j, nil)
 		r.addConstant()
 		r.leaveToGate(j, nil)
-		r.AddLinear(Linear{}, map[string]Comparison{"valid": {Model: Scores{0.6, c.losses[1]}, Linear: &Scores{0.8, 0.5}}}, "fm", false)
+		r.AddLinear(linearWith(0.61, 0.5), j)
 		if got := strings.Join(r.Warnings, "\n"); len(r.Warnings) != min(1, len(c.want)) || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want only %q", name, got, c.want)
 		}

@@ -28,7 +28,8 @@ func TestATrainingBudgetSaysWhatItHasEvicted(t *testing.T) {
 		r := &Result{IDs: []IDCount{{Rows: 900, Expired: c.left}}, Tables: []Table{{Rows: 900, StateBytes: c.bytes}}, Artifact: &Artifact{Bytes: 10}}
 		r.Frontier = &frontier.Frontier{Chosen: 2, Points: []frontier.Point{{Bytes: 100}, {Bytes: 10}}}
 		r.addEvictions(j)
-		r.AddLinear(Linear{}, map[string]Comparison{"valid": {Model: Scores{0.6, 0.8}, Linear: &Scores{0.7, 0.6}}}, "lr", false)
+		r.Metrics = behind(1000).Metrics
+		r.AddLinear(linearWith(0.61, 0.6), j)
 		said := strings.Join(strings.Fields(strings.Join(r.briefLines(), " ")), " ")
 		if !strings.Contains(said, c.want) || !strings.Contains(said, c.against) {
 			t.Errorf("%s: the summary lacks %q or %q: %s", name, c.want, c.against, said)

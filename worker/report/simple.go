@@ -2,11 +2,12 @@ package report
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/coordinator/monitor"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
 
@@ -25,28 +26,26 @@ type Comparison struct {
 	Model    Scores  `json:"model"`
 	Linear   *Scores `json:"linear,omitempty"`
 	Constant Scores  `json:"constant"`
-	// Chance has the differences between the model and the linear baseline that the choice of the records can cause.
-	Chance Scores `json:"-"`
 }
 
-// LinearLead returns the figures in which the linear baseline is ahead by a gap that matters and that chance does not explain.
-// It is empty if there are none.
-func (c Comparison) LinearLead() string {
+// linearLead returns the figures in which the linear baseline is ahead on a split, by a gap that matters and that chance does not
+// explain. It is empty if there are none.
+func linearLead(model Quality, linear Scores) string {
 	switch {
-	case c.Linear.AUC-c.Model.AUC > max(aucAhead, c.Chance.AUC):
-		return fmt.Sprintf("auc %.4f against %.4f", c.Linear.AUC, c.Model.AUC)
-	case c.Model.LogLoss-c.Linear.LogLoss > max(lossAhead*c.Model.LogLoss, c.Chance.LogLoss):
-		return fmt.Sprintf("log loss %.4f against %.4f", c.Linear.LogLoss, c.Model.LogLoss)
+	case model.LogLoss-linear.LogLoss <= lossAhead*model.LogLoss || !lossIsAbove(model.LogLoss, linear.LogLoss, model.effective()):
+		return ""
+	case linear.AUC-float64(model.AUC) > aucAhead:
+		return fmt.Sprintf("auc %.4f against %.4f", linear.AUC, model.AUC)
 	}
-	return ""
+	return fmt.Sprintf("log loss %.4f against %.4f", linear.LogLoss, model.LogLoss)
 }
 
-// Linear says how the linear baseline was trained.
+// Linear is the linear baseline.
 type Linear struct {
-	// Samples counts its training records, which are not all if Sampled.
-	Samples uint64  `json:"samples"`
-	Sampled bool    `json:"sampled"`
-	L2      float64 `json:"l2"`
+	// Samples counts its training records.
+	Samples uint64 `json:"samples"`
+	// Scores are by split. A stored result has them in Compared.
+	Scores map[string]Scores `json:"-"`
 }
 
 // addConstant compares the model with a constant, and warns of scores that are of no use.
@@ -88,38 +87,74 @@ func (r *Result) remedy() string {
 	return "look for better settings with fathom tune"
 }
 
-// By so much the linear baseline must be ahead to be warned of: in AUC, or as a share of the log loss.
+// The linear baseline is warned of if it leads by lossAhead, a share of the log loss. The warning names a lead of aucAhead instead.
 const aucAhead, lossAhead = 0.0005, 0.002
 
-// AddLinear adds the comparisons that have the linear baseline, and a warning if it beats the model of that name.
-// budgeted says that a serving budget exports a smaller model than the compared one.
-func (r *Result) AddLinear(l Linear, compared map[string]Comparison, model string, budgeted bool) {
-	if r.Linear = &l; r.Compared == nil {
-		r.Compared = map[string]Comparison{}
+// AddLinear adds the linear baseline, which may be nil, and a warning if it beats the model of a job.
+func (r *Result) AddLinear(l *Linear, j *job.Job) {
+	if r.Linear = l; l == nil {
+		return
 	}
-	maps.Copy(r.Compared, compared)
 	var splits []string
 	var figures string
 	for _, split := range splitOrder {
-		if c, ok := compared[split]; ok && c.LinearLead() != "" {
-			splits, figures = append(splits, split), c.LinearLead()
+		linear, scored := l.Scores[split]
+		if c, ok := r.Compared[split]; ok && scored {
+			c.Linear = &linear
+			r.Compared[split] = c
+		}
+		if lead := linearLead(r.Measured()[split], linear); scored && lead != "" {
+			splits, figures = append(splits, split), lead
 		}
 	}
-	if len(splits) == 0 {
+	if len(splits) == 0 || j.Checks(job.CheckModelLogLoss) && r.BehindLinear(l, j) != nil { // the gate's failure says it all
 		return
 	}
 	if len(splits) > 1 {
 		figures += " on " + splits[len(splits)-1]
 	}
-	remedy := r.remedy()
-	if model != "lr" {
-		remedy += ", or set spec.model.name: lr"
-	}
 	beaten := "the model"
-	if budgeted {
+	if j.Spec.Budget.Serves() {
 		beaten = "the " + FullModel
 	}
-	r.warnOfScores(fmt.Sprintf("on %s the linear baseline beats %s (%s); %s", strings.Join(splits, " and "), beaten, figures, remedy))
+	r.warnOfScores(fmt.Sprintf("on %s the linear baseline beats %s (%s); %s", strings.Join(splits, " and "), beaten, figures, r.linearRemedy(j)))
+}
+
+// linearRemedy says what to try if the model loses to the linear baseline.
+func (r *Result) linearRemedy(j *job.Job) string {
+	remedy := r.remedy()
+	if slices.ContainsFunc(j.Spec.Data.Fields, func(f job.Field) bool { return f.Statistic == job.StatisticTarget }) {
+		remedy = "remove the fields with `statistic: target`, or " + remedy
+	}
+	if j.Spec.Model.Name != "lr" {
+		remedy += ", or set spec.model.name: lr"
+	}
+	return remedy
+}
+
+// aucBehind is twice what the default model lacks on additive tables, where the linear baseline is nearly the best possible model.
+const aucBehind = 0.015
+
+// judgedEpochs is how many epochs a job must allow to be failed for its linear baseline. Every job that is small enough for a baseline
+// gets more by default. A shorter one is a trial run or the first link of a chain, and is only warned of.
+const judgedEpochs = 5
+
+// BehindLinear returns a failure if the model is clearly behind a linear baseline, which may be nil, on the validation records:
+// in the AUC by more than aucBehind, and in the log loss by more than chance explains.
+func (r *Result) BehindLinear(l *Linear, j *job.Job) []GateFailure {
+	if l == nil || !monitor.TrueOdds(j, nil) || j.Spec.Data.Group != "" { // with groups, only the order within each counts
+		return nil
+	}
+	if j.Spec.Train.Epochs < judgedEpochs {
+		return nil
+	}
+	q, linear := r.Measured()["valid"], l.Scores["valid"]
+	if linearLead(q, linear) == "" || linear.AUC-float64(q.AUC) <= aucBehind {
+		return nil
+	}
+	return []GateFailure{{Check: job.CheckModelLogLoss, Reason: fmt.Sprintf(
+		"on the validation records the model has an AUC of %.4f and a log loss of %.4f, and a logistic regression on its fields %.4f and %.4f: %s",
+		q.AUC, q.LogLoss, linear.AUC, linear.LogLoss, r.linearRemedy(j))}}
 }
 
 // comparisonRows is a table with a head; nil if nothing is compared.
@@ -153,14 +188,8 @@ func (r *Result) comparisonRows() [][]string {
 
 // comparisonNotes say where only a sample was used.
 func (r *Result) comparisonNotes() (notes []string) {
-	if r.Linear != nil && r.Linear.Sampled {
-		notes = append(notes, fmt.Sprintf("the linear baseline was trained on a sample of %s records", show.Grouped(r.Linear.Samples)))
-	}
 	for _, split := range splitOrder {
-		c, ok := r.Compared[split]
-		if ok && c.Samples < r.Measured()[split].Samples {
-			notes = append(notes, fmt.Sprintf("%s is compared on a sample of %s records", split, show.Grouped(c.Samples)))
-		}
+		_, ok := r.Compared[split]
 		if own := r.Metrics[split].Samples; ok && own < r.FullMetrics[split].Samples {
 			notes = append(notes, fmt.Sprintf("this model is scored on a sample of %s records of %s", show.Grouped(own), split))
 		}

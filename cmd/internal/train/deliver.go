@@ -19,11 +19,12 @@ func (s *Session) HoldsBack(m *finish.Model) bool { return m.Result.Gate.Failed(
 
 // finish has the publishing gate judge the model of a job that is done. The model is exported to trained.CandidateDir, and moves
 // to ExportDir once it has passed, so not even a killed run leaves an unchecked model there. folder is that of a seed, or empty.
-func (s *Session) finish(ctx context.Context, last *proto.JobStatus, folder string) (*finish.Model, error) {
+func (s *Session) finish(ctx context.Context, last *proto.JobStatus, early *finish.EarlyExplanation, folder string) (*finish.Model, error) {
 	m, err := finish.New(last, s.DataRoot)
 	if err != nil {
 		return nil, err
 	}
+	m.Continue(early)
 	if s.ExportDir == "" {
 		return m, s.judge(ctx, m)
 	}

@@ -72,11 +72,10 @@ func (s *Session) Seeds(ctx context.Context, j *job.Job) (models []*finish.Model
 		if len(j.Spec.Train.Seeds) > 0 {
 			folder = one.Metadata.Name
 		}
-		m, err := s.finish(ctx, last, folder)
+		m, err := s.finish(ctx, last, early, folder)
 		if err != nil {
 			return nil, nil, err
 		}
-		m.Early = early
 		models = append(models, m)
 		trainSeconds += last.GetTrainSeconds()
 	}

@@ -90,7 +90,7 @@ func (t *Tuner) Finish(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	var err error
-	if r.Gate, err = t.judge(&r.Best, best); err != nil {
+	if r.Gate, err = t.judge(ctx, &r.Best, best); err != nil {
 		return nil, err
 	}
 	if err := t.deliver(r, best); err != nil {
@@ -114,17 +114,23 @@ func (t *Tuner) Finish(ctx context.Context) (*Result, error) {
 // runFile has the result and the curves of a trial, beside its model.
 const runFile = "run.json"
 
+// runOf reads the runFile of a trial.
+func (t *Tuner) runOf(trial *Trial) (*report.Run, error) {
+	stored, err := os.ReadFile(filepath.Join(t.artifactOf(trial), runFile))
+	if err != nil {
+		return nil, err
+	}
+	run := &report.Run{Result: &report.Result{Metrics: map[string]report.Quality{}, Splits: map[string]uint64{}}}
+	return run, json.Unmarshal(stored, run)
+}
+
 // report explains the best model, and writes its page.
 func (t *Tuner) report(ctx context.Context, r *Result, best *Trial) error {
-	stored, err := os.ReadFile(filepath.Join(t.artifactOf(best), runFile))
+	run, err := t.runOf(best)
 	if err != nil {
 		return err
 	}
-	m := finish.Model{Result: &report.Result{Metrics: map[string]report.Quality{}, Splits: map[string]uint64{}}}
-	run := &report.Run{Result: m.Result}
-	if err := json.Unmarshal(stored, run); err != nil {
-		return err
-	}
+	m := finish.Model{Result: run.Result}
 	if q, ok := r.Best.Metrics["test"]; ok {
 		m.Result.Metrics["test"], m.Result.Splits["test"] = q, q.Samples
 		if f := m.Result.FinalStage; f != nil && r.Best.Before != nil {
@@ -182,7 +188,7 @@ func (t *Tuner) addEnsemble(ctx context.Context, r *Result, best *Trial) error {
 		if e.Scores, e.MeasuredScores, err = t.evaluateTrials(ctx, members, slices.Concat([]string{"valid"}, t.testSplits()), m); err != nil {
 			return err
 		}
-		verdict, err := t.judge(m, best)
+		verdict, err := t.judge(ctx, m, best)
 		if err != nil {
 			return err
 		}

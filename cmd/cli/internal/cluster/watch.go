@@ -37,7 +37,7 @@ to standard error as one JSON object per line, and the result goes to standard o
 			return err
 		}
 		if s.GetPublication().GetModels() == "" {
-			return PrintDone(a, o, s)
+			return PrintDone(ctx, a, o, s)
 		}
 		return watchPublication(ctx, a, c, o, s)
 	})
@@ -55,7 +55,7 @@ func watchPublication(ctx context.Context, a *app.App, c control.API, o app.Outp
 	w := NewPublishWatch(s.GetPublication().GetModels(), publishPatience, j.Spec.Cluster.OutageLimit())
 	w.created = s.GetCreatedUnixNano()
 	model, end := AwaitPublication(ctx, a, c, s, w)
-	if err := PrintDone(a, o, s); err != nil {
+	if err := PrintDone(ctx, a, o, s); err != nil {
 		return err
 	}
 	if end != nil {
@@ -68,15 +68,17 @@ func watchPublication(ctx context.Context, a *app.App, c control.API, o app.Outp
 }
 
 // PrintDone is PrintFollowed for the last status of a job on a cluster. It fails for a model that no store judges, and that is
-// worse than a constant.
-func PrintDone(a *app.App, o app.Output, s *proto.JobStatus) error {
+// worse than a constant or clearly behind its linear baseline.
+func PrintDone(ctx context.Context, a *app.App, o app.Output, s *proto.JobStatus) error {
 	m, err := finish.New(s, "")
 	if err != nil {
 		return err
 	}
 	unjudged := s.GetPublication().GetModels() == "" // a store has the whole gate run
 	if unjudged {
-		m.Result.Gate = m.ByOwnScores()
+		if m.Result.Gate, err = m.JudgeScores(ctx); err != nil {
+			return err
+		}
 	}
 	if m.Job.Spec.Budget.Serves() && m.Result.Budget == nil && o == app.OutputText {
 		defer fmt.Fprintln(a.Err, "\nThese are the figures of the full model. fathom export fits it into its budget, and compares the two.")

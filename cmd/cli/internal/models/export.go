@@ -175,6 +175,13 @@ func exportJob(ctx context.Context, a *app.App, c control.API, self *identity.So
 		if err != nil {
 			return nil, err
 		}
+		verdict, err := m.JudgeScores(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if verdict.Failed() { // an export is the way to get such a model all the same
+			a.Warn(verdict.Reasons()...)
+		}
 		return m.Export(ctx, dir, o, func() (*artifact.Manifest, error) {
 			if _, err := c.Groups(ctx, control.NameOf(s)); (!app.IsSubmitter(self) || m.Checkpoint == "") && status.Code(err) != codes.FailedPrecondition {
 				return a.ExportServers(ctx, c, self, s, dir, func(float64) {})
