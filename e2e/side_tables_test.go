@@ -140,3 +140,17 @@ func TestAFollowerPublishesItsSideTables(t *testing.T) {
 		t.Errorf("with a newer table, the item gets %v, want %v", newer, got[1])
 	}
 }
+
+func TestATunedModelHasItsSideTables(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	w, job := newWarehouse(t)
+	facts, joined := w.day(1, 500)
+	dir := t.TempDir()
+	cli(t, 0, "tune", job, "--trials", "3", "--workdir", dir, "--page", "off")
+	w.items(1)
+	want, _ := cli(t, 0, "predict", "--model", dir, "--data", joined)
+	if got, _ := cli(t, 0, "predict", "--model", dir, "--data", facts); got != want {
+		t.Error("the ids get other scores than the joined records")
+	}
+}

@@ -26,6 +26,7 @@ import ranking
 import replay
 import screen
 import shop
+import side_tables
 import updates
 import width
 from beauty import beauty

@@ -70,7 +70,7 @@ func FromServers(ctx context.Context, c control.API, self *identity.Source, s *p
 	}
 	about, err := About(j, s.GetTrainedSpec(), schema.Tables, schema.Phase)
 	if err == nil {
-		err = Attach(ctx, &about, j, "")
+		err = AttachAs(ctx, &about, *j, s.GetJob(), "")
 	}
 	if err == nil {
 		about.DataVersions, err = checkpoint.DataVersionsOf(s.GetSnapshot())

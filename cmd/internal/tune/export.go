@@ -26,7 +26,7 @@ func ExportCheckpoint(ctx context.Context, s *proto.JobStatus, dir string) error
 		}
 		about, err := trained.AboutCheckpoint(&renamed, head)
 		if err == nil {
-			err = trained.Attach(ctx, &about, j, location)
+			err = trained.AttachAs(ctx, &about, *j, s.GetJob(), location)
 		}
 		if err == nil {
 			_, err = trained.FromSource(ctx, &renamed, dir, about, rows)

@@ -70,7 +70,7 @@ def doubts(summary: str) -> str:
     lines = summary.split("\n\n")[0].splitlines()
     kinds = ("numbers:", "categories:", "texts:", "vectors:", "crosses", "event log with", "repeats:", "returns:", "actions:")
     label_is_plain = "is a guess" not in summary and not summary.startswith("event log")
-    usual = (*kinds, "groups of about", "validation", "test split", *(["label "] if label_is_plain else []))
+    usual = (*kinds, "groups of about", "side table ", "validation", "test split", *(["label "] if label_is_plain else []))
     return "\n".join(line for line in lines if not line.startswith(usual) and not line.endswith("by --type"))
 
 

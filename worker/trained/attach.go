@@ -36,6 +36,12 @@ func Attach(ctx context.Context, about *artifact.About, j *job.Job, location str
 	return err
 }
 
+// AttachAs is Attach for a job that was trained under another name, as the trials of a tuning are.
+func AttachAs(ctx context.Context, about *artifact.About, j job.Job, trainedAs, location string) error {
+	j.Metadata.Name = trainedAs
+	return Attach(ctx, about, &j, location)
+}
+
 // EarlierEvents finds the histories that a warm start continues.
 func EarlierEvents(ctx context.Context, from *job.From) (f *events.Folder, err error) {
 	location, err := Earlier(ctx, from)
