@@ -33,7 +33,9 @@ def compare(sh: Shell, facts: pd.DataFrame, users: pd.DataFrame, items: pd.DataF
             file.touch()  # or the disk cache of an earlier run would save the first pass
         return sh.cpu_seconds(f"fathom run {files} --workdir {workdir}{len(list(sh.work.iterdir()))} --page off")
 
-    yield paired("training", lambda: train("impressions.parquet users.parquet items.parquet", "three"), lambda: train("joined.parquet", "one"))
+    yield paired(
+        "training", lambda: train("impressions.parquet users.parquet items.parquet", "three"), lambda: train("joined.parquet", "one")
+    )
     three, one = (next(sh.work.glob(f"{name}[0-9]*")) for name in ("three", "one"))
     if len({json.loads((run / "result.json").read_text())["model_hash"] for run in (three, one)}) > 1:
         raise SystemExit("the three tables and their join give different models")
@@ -53,7 +55,9 @@ def compare(sh: Shell, facts: pd.DataFrame, users: pd.DataFrame, items: pd.DataF
             return server.cpu_seconds() - began
 
     whole = context + list(users.columns[1:]), list(items.columns)
-    yield paired(f"{REQUESTS:,} requests of {CANDIDATES} candidates", lambda: serve(three.name, context, [item]), lambda: serve(one.name, *whole))
+    yield paired(
+        f"{REQUESTS:,} requests of {CANDIDATES} candidates", lambda: serve(three.name, context, [item]), lambda: serve(one.name, *whole)
+    )
 
 
 def side_tables(sh: Shell) -> Iterator[Result]:

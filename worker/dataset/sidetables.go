@@ -15,56 +15,37 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
-// Lookups reads the side tables of a job, for records that are in no file.
-func Lookups(ctx context.Context, d job.Data) (all []*request.Lookup, err error) {
+// Lookups reads the side tables of a job for the records of a reader, and of the readers that are made from it.
+func Lookups(ctx context.Context, d job.Data, of *request.Values) (all []*request.Lookup, err error) {
 	joins, err := source.Joins(ctx, d)
-	for _, j := range joins {
-		all = append(all, request.LookupOf(j))
+	for i, j := range joins {
+		table, err := of.Prepare(j)
+		if err != nil {
+			return nil, &InputError{Msg: fmt.Sprintf("the side table %s: %v", d.SideTables[i].Files[0], err)}
+		}
+		all = append(all, table)
 	}
 	return all, err
 }
 
-// CopySideTables reads the files of a job's side tables, and returns the copy of each: see job.Copies.
+// CopySideTables reads the files of a job's side tables, and returns the copy of each: see job.Copies. It refuses a table that the model
+// could not be served with.
 func CopySideTables(ctx context.Context, d job.Data) (copies [][]byte, err error) {
 	d.Copies = job.Copies{}
-	joins, err := checkedJoins(ctx, d)
+	joins, err := source.Joins(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	values, err := request.NewValues(d.WithoutFits())
+	if err == nil {
+		_, err = Lookups(ctx, d, values)
+	}
 	for i := 0; i < len(joins) && err == nil; i++ {
 		var file bytes.Buffer
 		err = joins[i].WriteCopy(&file)
 		copies = append(copies, file.Bytes())
 	}
 	return copies, err
-}
-
-// checkedJoins is source.Joins, and refuses a value that the model cannot read. Otherwise such a value would end only the request that
-// first has its key.
-func checkedJoins(ctx context.Context, d job.Data) ([]source.Joined, error) {
-	joins, err := source.Joins(ctx, d)
-	if err != nil {
-		return nil, err
-	}
-	values, err := request.NewValues(d.WithoutFits())
-	if err != nil {
-		return nil, err
-	}
-	for i, j := range joins {
-		if d.ReadsCopy(i) { // it was checked when it was copied
-			continue
-		}
-		lookup := request.LookupOf(j)
-		for from, name := range j.Names {
-			to := values.Column([]byte(name))
-			for row := 0; row < j.Len() && to >= 0; row++ {
-				if row%CatalogPiece == 0 {
-					values.Reset()
-				}
-				if err := lookup.Add(values, to, row, from); err != nil {
-					return nil, &InputError{Msg: fmt.Sprintf("the side table %s: %v", d.SideTables[i].Files[0], err)}
-				}
-			}
-		}
-	}
-	return joins, nil
 }
 
 // WithNewerTables returns a model's data with other files for its side tables. Each pattern stands for the tables whose key and
@@ -113,8 +94,7 @@ func WithNewerTables(ctx context.Context, d job.Data, patterns []string) (_ job.
 			d.SideTables[i].Files, d.SideTables[i].Digest = files, ""
 		}
 	}
-	_, err = checkedJoins(ctx, d)
-	return d, unused, err
+	return d, unused, nil
 }
 
 // tableColumns returns the columns of a table's first file. A text is cut at the delimiter that finds the key.

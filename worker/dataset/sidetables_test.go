@@ -125,7 +125,7 @@ func TestSideTablesGiveTheRecordsOfTheirJoin(t *testing.T) {
 	}
 
 	values, err := request.NewValues(d)
-	tables, lookupErr := Lookups(t.Context(), d)
+	tables, lookupErr := Lookups(t.Context(), d, values)
 	if err = errors.Join(err, lookupErr); err != nil {
 		t.Fatal(err)
 	}
@@ -214,7 +214,7 @@ func TestFaultsOfSideTablesAreRefused(t *testing.T) {
 	d.SideTables = d.SideTables[:1]
 	d = withCopies(t, d)
 	d.SideTables[0].Digest = strings.Repeat("0", 64)
-	if _, err := Lookups(t.Context(), d); err == nil || !strings.Contains(err.Error(), "checksum") {
+	if _, err := Open(t.Context(), d, quiet()); err == nil || !strings.Contains(err.Error(), "checksum") {
 		t.Errorf("another copy gets %v", err)
 	}
 }

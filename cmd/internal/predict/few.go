@@ -43,7 +43,7 @@ func NewFew(ctx context.Context, models *trained.Models) (f *Few, err error) {
 	if f.values, err = request.NewValues(data); err != nil {
 		return nil, err
 	}
-	if f.tables, err = dataset.Lookups(ctx, data); err != nil {
+	if f.tables, err = dataset.Lookups(ctx, data, f.values); err != nil {
 		return nil, err
 	}
 	for _, table := range f.tables {

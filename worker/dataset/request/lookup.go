@@ -2,12 +2,7 @@ package request
 
 import (
 	"errors"
-	"fmt"
 	"slices"
-
-	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
-	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
 // Lookup is a catalog or a side table, from which records get the values that they lack. It is safe for concurrent use.
@@ -20,20 +15,6 @@ type Lookup struct {
 	Place func(key string) (row int, listed bool)
 	// Add adds the value in a row and a column of the table to a column of v.
 	Add func(v *Values, to, row, from int) error
-}
-
-// LookupOf returns the Lookup of a side table.
-func LookupOf(j source.Joined) *Lookup {
-	return &Lookup{Key: j.On, Columns: j.Names, Place: j.Place, Add: func(v *Values, to, row, from int) error {
-		format := job.FormatCSV
-		if j.HasLists(from) {
-			format = job.FormatJSONL
-		}
-		if err := v.AddCell(to, j.Cell(row, from), format); err != nil {
-			return fmt.Errorf("the row with the key %s: %w", fault.Clip(j.Cell(row, 0)), err)
-		}
-		return nil
-	}}
 }
 
 // lookup is a Lookup for the records of a request.
@@ -77,8 +58,12 @@ func (v *Values) looksUp(column int, among []lookup) bool {
 	return false
 }
 
-// ErrTooManyValues is the error of records that cannot be completed, because not all of their values were kept.
-var ErrTooManyValues = errors.New("the request has too many values: send fewer records, or ids in place of what they stand for")
+// ValuesMax limits the values of a request. The context is repeated for every candidate, and a key stands for a whole row, so a
+// small request could otherwise exhaust the memory. Complete counts them after every countedEvery records.
+const ValuesMax, countedEvery = 1 << 23, 256
+
+// ErrTooManyValues is the error of records that have too many values to be completed.
+var ErrTooManyValues = errors.New("the request has too many values: send fewer records")
 
 // Complete gives n records the values of their keys' rows in place of missing ones. It counts the records that keep a missing value
 // because a table lacks their key, and names the column of one such key.
@@ -104,6 +89,8 @@ func (v *Values) Complete(n int) (unlisted int, keyColumn string, err error) {
 			err := v.Refill(to, records, func(record int) (bool, error) {
 				row := rows[record%len(rows)]
 				switch {
+				case (record+1)%countedEvery == 0 && v.Total(n) > ValuesMax:
+					return false, ErrTooManyValues
 				case !v.sent.lacks(&own, record) || row == noKey:
 					return false, nil
 				case row == noRow:

@@ -82,6 +82,9 @@ func (s *Sent) Text(column, record int) string {
 		return ""
 	}
 	items, weights, shape := c.record(record)
+	if shape == sentOne && len(items) == 1 {
+		return items[0].ID()
+	}
 	var texts []string
 	weighted := map[string]float64{}
 	for i, x := range items {

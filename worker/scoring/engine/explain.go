@@ -44,7 +44,7 @@ type Explainer struct {
 
 // CheckCost refuses explanations that would score more values than the largest request has.
 func (x *Explainer) CheckCost() error {
-	switch most := valuesMax / (x.Cost() * x.values); {
+	switch most := request.ValuesMax / (x.Cost() * x.values); {
 	case most == 0:
 		return errors.New("the record has too many columns or values for a request to explain it: use fathom predict --explain")
 	case x.request.N > most:

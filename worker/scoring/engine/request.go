@@ -10,10 +10,6 @@ import (
 	"github.com/fathom-train/fathom/worker/network"
 )
 
-// valuesMax limits the values of a request. The context is repeated for every candidate, so a small request with
-// long lists could otherwise exhaust the memory.
-const valuesMax = 1 << 23
-
 // Request has the values of N records. A column with one value applies to all records, and a column
 // with none is missing. A Request is not safe for concurrent use.
 type Request struct {
@@ -76,8 +72,8 @@ func (r *Request) take() error {
 	if err := r.complete(); err != nil {
 		return err
 	}
-	if n := r.Total(r.N) + r.N*(r.model.Head.Width-1); n > valuesMax {
-		return fmt.Errorf("the request has %d values, counting the context once for each record, but the limit is %d: send fewer candidates", n, valuesMax)
+	if n := r.Total(r.N) + r.N*(r.model.Head.Width-1); n > request.ValuesMax {
+		return fmt.Errorf("the request has %d values, counting the context once for each record, but the limit is %d: send fewer candidates", n, request.ValuesMax)
 	}
 	if r.Take(&r.records, r.N); r.records.Fault != nil {
 		return r.records.Fault

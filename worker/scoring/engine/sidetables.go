@@ -9,7 +9,7 @@ import (
 
 // loadSideTables reads the side tables in the artifact, and lets requests have their keys.
 func (m *Model) loadSideTables(ctx context.Context) error {
-	tables, err := dataset.Lookups(ctx, m.Data)
+	tables, err := dataset.Lookups(ctx, m.Data, m.values)
 	for _, table := range tables {
 		m.values = m.values.WithExtra([]string{table.Key})
 		for _, name := range table.Columns[1:] {
@@ -27,7 +27,7 @@ func (m *Model) ReplaceSideTables(ctx context.Context, files []string) (unused [
 	if err != nil {
 		return nil, err
 	}
-	tables, err := dataset.Lookups(ctx, d)
+	tables, err := dataset.Lookups(ctx, d, m.values)
 	if err == nil {
 		m.sideTables.Store(&tables)
 	}

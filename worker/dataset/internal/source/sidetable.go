@@ -217,7 +217,7 @@ func (r *tableReading) read(ctx context.Context) (_ *SideTable, err error) {
 			if err := r.add(t, opened, batch); err != nil {
 				return err
 			}
-			if bytes := t.bytes(); bytes > limit {
+			if bytes := t.Bytes(); bytes > limit {
 				const msg = "its first %s rows take %s MiB, and a side table may take a quarter of the memory, which is %s MiB: " +
 					"read fewer of its columns, or join it beforehand"
 				return &fault.InputError{Msg: fmt.Sprintf(msg, show.Grouped(t.Len()), show.Grouped(bytes>>20), show.Grouped(limit>>20))}
@@ -243,8 +243,8 @@ func sideTableBytesMax() int64 {
 	return min(int64(cmp.Or(machine.Memory(), math.MaxInt64)), debug.SetMemoryLimit(-1)) / 4
 }
 
-// bytes is about the memory of the table, with its index and its gatherers.
-func (t *SideTable) bytes() int64 {
+// Bytes is about the memory of the table, with its index and its gatherers.
+func (t *SideTable) Bytes() int64 {
 	return int64(len(t.text)) + 12*int64(len(t.ends)) + 24*int64(len(t.rows))
 }
 
