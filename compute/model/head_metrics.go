@@ -4,9 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"math"
 
 	"github.com/fathom-train/fathom/compute/eval"
 )
+
+// LearnedPositive has the bits of a NaN that stands for a label 1 on which an earlier job has trained. It is a missing label,
+// but the record still counts for the conditional probability of a task that has this one as its Task.Given.
+const LearnedPositive = 0x7fc00100
 
 // weighted is a label with the weight that it has in the metrics.
 type weighted struct{ label, weight float32 }
@@ -21,7 +26,7 @@ func (h *Head) labelled(output int, labels, weights []float32) iter.Seq2[int, we
 			if given >= 0 && y[given] == 0 {
 				w *= known
 			}
-			if y[task] == y[task] && w > 0 && (output == task || y[given] == 1) && !yield(i, weighted{y[task], w}) {
+			if y[task] == y[task] && w > 0 && (output == task || y[given] == 1 || math.Float32bits(y[given]) == LearnedPositive) && !yield(i, weighted{y[task], w}) {
 				return
 			}
 		}

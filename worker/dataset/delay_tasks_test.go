@@ -3,10 +3,12 @@ package dataset
 import (
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/job"
 )
 
@@ -80,6 +82,9 @@ func TestClicksAreLearnedAtOnceAndPurchasesLaterEachOnce(t *testing.T) {
 					}
 					if y[1] == y[1] {
 						purchases[id]++
+					}
+					if y[1] == 1 && y[0] != 1 && math.Float32bits(y[0]) != model.LearnedPositive {
+						t.Fatalf("day %d does not know that record %d was clicked", today, id)
 					}
 					if y[1] == 0 && id%6 == 0 {
 						t.Fatalf("day %d learns that record %d has no purchase", today, id)

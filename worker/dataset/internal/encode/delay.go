@@ -1,12 +1,14 @@
 package encode
 
 import (
+	"math"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
 
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -118,8 +120,12 @@ func (e *Encoder) keepLabels(r int, prompt, late bool) {
 		if slices.Contains(e.Schema.Window.Prompt, t.Name) {
 			kept = prompt
 		}
-		// As in encodeTasks, no click means no purchase. Training and the metrics make up for the clicks whose purchase is unknown.
-		if !kept && (t.Given < 0 || y[t.Given] != 0) {
+		switch {
+		case kept:
+		case t.Given >= 0 && y[t.Given] == 0: // no click means no purchase, and the metrics make up for the clicks whose purchase is unknown
+		case late && y[k] == 1:
+			y[k] = math.Float32frombits(model.LearnedPositive)
+		default:
 			y[k] = missing
 		}
 	}
