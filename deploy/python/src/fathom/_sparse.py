@@ -120,5 +120,5 @@ class Layout:
         spread = np.zeros(len(self.counts))
         spread[self.plain] = [shares[f"x{at}"] for at in self.plain]
         for name, part in self.groups().items():
-            spread[part] = shares[name] * self.counts[part] / max(self.counts[part].sum(), 1)
+            spread[part] = shares[name] * self.counts[part] / max(int(self.counts[part].sum()), 1)
         return spread
