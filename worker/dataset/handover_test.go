@@ -45,7 +45,11 @@ func readAfterTraining(t *testing.T, known Inventory, d job.Data) (got afterTrai
 			if err != nil {
 				t.Fatal(err)
 			}
-			got.Batches = append(got.Batches, sample.All())
+			rows := make([]int, len(sample.Labels()))
+			for i := range rows {
+				rows[i] = i
+			}
+			got.Batches = append(got.Batches, sample.Batch(rows))
 		}
 	}
 	got.report = sampler.set.decodings.Load()

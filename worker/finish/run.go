@@ -51,7 +51,7 @@ func Load(ctx context.Context, dir string) (*Model, error) {
 	}
 	for _, folder := range []string{trained.ModelDir, trained.CandidateDir} {
 		m.Artifact = filepath.Join(dir, folder)
-		if found, err := artifact.ReadManifest(m.Artifact); err == nil && found.StateHash == m.Result.ModelHash {
+		if found, err := artifact.ManifestAt(ctx, m.Artifact); err == nil && found.StateHash == m.Result.ModelHash {
 			return m, m.findCheckpoints(ctx, dir)
 		}
 	}
@@ -116,7 +116,7 @@ func (m *Model) AddRun(ctx context.Context, models, name, notes string) error {
 	if there, err := hashAt(ctx, to); err != nil || there == m.Result.ModelHash {
 		return err
 	}
-	manifest, err := artifact.ReadManifest(m.Artifact)
+	manifest, err := artifact.ManifestAt(ctx, m.Artifact)
 	if err != nil {
 		return err
 	}

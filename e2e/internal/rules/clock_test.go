@@ -42,7 +42,7 @@ var wallClock = map[string]string{
 	"coordinator/status.go":              "seconds of the phase, shown",
 
 	"ps/checkpoint/verify.go":                   "when a file was written, which is only compared for equality",
-	"worker/publish/successor.go":               "when a job began, to tell whether another was published meanwhile; a wrong clock can misjudge that, but alters no model",
+	"worker/publish/publisher.go":               "when a job began, to tell whether another was published meanwhile; a wrong clock can misjudge that, but alters no model",
 	"coordinator/follower/chain/decide.go":      "whether learned dates lie in the future; a wrong clock can give a nightly run status 65, but alters no model",
 	"ps/replica/entry.go":                       "raft's note of when an entry was appended, for metrics; unchanged in the log",
 	"ps/replica/entrywire.go":                   "likewise, on its way",
