@@ -154,3 +154,19 @@ func TestATunedModelHasItsSideTables(t *testing.T) {
 		t.Error("the ids get other scores than the joined records")
 	}
 }
+
+func TestAnUpdateTakesANewerTableAmongItsData(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	w, _ := newWarehouse(t)
+	first, _ := w.day(1, 1000)
+	second, _ := w.day(2, 300)
+	users, monday, tuesday := filepath.Join(w.dir, "users.csv"), t.TempDir(), t.TempDir()
+	cli(t, 0, "run", users, first, w.items(0), "--workdir", monday, "--set", "train.epochs=1")
+	newer := w.write("newer.tsv", "id\tbrand\tprice\n77\tb2\t1.5\n")
+	cli(t, 0, "run", second, users, newer, "--from", monday, "--workdir", tuesday, "--set", "gate.enabled=false")
+	want, _ := cli(t, 0, "predict", "--model", tuesday, "--data", writeFile(t, "whole.csv", "user,item,city,brand,price\nu1,77,c1,b2,1.5\n"))
+	if got, said := cli(t, 0, "predict", "--model", tuesday, "--data", writeFile(t, "ids.csv", "user,item\nu1,77\n")); got != want {
+		t.Errorf("the new item gets %s, want %s\n%s", got, want, said)
+	}
+}

@@ -74,14 +74,14 @@ type runFlags struct {
 func newRun(a *app.App) *cobra.Command {
 	var f runFlags
 	cmd := &cobra.Command{
-		Use:     "run (JOB.yaml | DATA)",
+		Use:     "run (JOB.yaml | DATA...)",
 		Aliases: []string{"train"},
 		Short:   "Train a job on this machine",
 		Long: `Train a job on this machine.
 
-DATA is a file, a folder or a URL with one table. It stands for the job that fathom
-init writes, and takes its flags. A short job, such as data: {train: clicks.csv}, is
-filled in likewise. With --from, both stand for the job of that run on the new data.
+DATA are files, folders or URLs with a table and its side tables. They stand for the job
+that fathom init writes, and take its flags. A short job, such as data: {train: clicks.csv},
+is filled in likewise. With --from, both stand for the job of that run on the new data.
 The whole job is stored as job.yaml in the working directory. A Delta Lake or Iceberg
 table is read at one version, which its name may choose: see docs/lakehouse.md.
 
@@ -104,12 +104,13 @@ file. It ends with the same model as without the interruption. Add --set data.ro
 if the data have moved. With --from-checkpoint, or if the parameter servers' data are
 gone, the run continues from the newest checkpoint, and the cluster may have another size.`,
 		Example: `  fathom run clicks.csv --workdir run
+  fathom run impressions.parquet users.parquet items.parquet
   fathom run job.yaml --set train.epochs=2 --budget auto
   fathom run today.csv --from run --workdir next
   fathom run job.yaml --publish models --publish-label canary
   fathom run clicks/ --follow
   fathom run clicks/ --follow --once`,
-		Args: cobra.MaximumNArgs(1),
+		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.job.Check(cmd, "new-only"); err != nil {
 				return err
@@ -139,6 +140,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if len(args) == 0 {
 				return fault.Input(errors.New("no job is named: fathom run JOB.yaml, or fathom run DATA"))
 			}
+			f.job.MoreData = args[1:]
 			if f.job.From != "" && f.restore != "" {
 				return fault.Input(errors.New("--restore continues with the same data, --from with other data: give one of them"))
 			}

@@ -23,7 +23,9 @@ func (a *App) Source(path string, sets []string) (shortjob.Whole, error) {
 func (a *App) SourceFor(path string, sets []string, f *JobFlags) (w shortjob.Whole, err error) {
 	var text []byte
 	if shortjob.NamesData(path) {
-		text, err = shortjob.ForData(path)
+		text, err = shortjob.ForData(path, f.MoreData...)
+	} else if _, err = os.Stat(path); err == nil && len(f.MoreData) > 0 {
+		err = fault.Input(fmt.Errorf("%s is a job, which names its own files: give one job, or several files with data", path))
 	} else if text, err = a.readJob(path); err != nil {
 		err = fault.Input(fmt.Errorf("read job: %w", err))
 	}

@@ -34,6 +34,8 @@ type JobFlags struct {
 	NewOnly bool
 	// Force overrules the publishing gate for a job that is trained once.
 	Force bool
+	// MoreData are the arguments behind the first, which must all name data.
+	MoreData []string
 	// Guess is nil in the commands that lack these flags.
 	Guess *GuessFlags
 }

@@ -24,9 +24,9 @@ func NewSubmit(a *app.App) *cobra.Command {
 		flags app.JobFlags
 	)
 	cmd := &cobra.Command{
-		Use:   "submit JOB.yaml",
+		Use:   "submit (JOB.yaml | DATA...)",
 		Short: "Submit a job to a running cluster and print its name",
-		Args:  cobra.ExactArgs(1),
+		Args:  cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := flags.Check(cmd, "keep-models", "new-only"); err != nil {
 				return err
@@ -34,6 +34,7 @@ func NewSubmit(a *app.App) *cobra.Command {
 			if err := flags.FindModel(cmd.Context(), a.Warnf); err != nil {
 				return err
 			}
+			flags.MoreData = args[1:]
 			sets := flags.Settings()
 			if flags.Follow {
 				return submitFollowing(cmd.Context(), a, args[0], sets, &flags, &f)

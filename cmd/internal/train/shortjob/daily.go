@@ -71,6 +71,9 @@ func earlierJob(ctx context.Context, dir string, given job.Data) ([]byte, error)
 	}
 	for _, name := range []string{tune.BestJobFile, trained.WholeJobFile} {
 		earlier, err := checkpoint.ReadFile(ctx, dir, name)
+		if err == nil && bytes.Contains(earlier, []byte("side_tables")) && len(given.Train) > 1 {
+			err = takeNewerTables(ctx, dir, &given)
+		}
 		if err == nil {
 			return job.Update(checkpoint.Join(dir, name), earlier, given)
 		}
@@ -123,6 +126,9 @@ func guessesHeaders(given job.Data, flags *Flags) (headers [][]byte, err error) 
 	}
 	for _, root := range roots {
 		all := []any{root, given.Train, given.Valid, given.Test, given.Catalog, given.Label, given.PositiveLabel}
+		if len(given.SideTables) > 0 {
+			all = append(all, given.SideTables)
+		}
 		if flags != nil && flags.Given {
 			all = append(all, flags.Options)
 		}

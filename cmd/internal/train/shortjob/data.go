@@ -45,8 +45,8 @@ func NamesData(path string) bool {
 	return err == nil && len(head) > 0 && !jobKey.Match(head)
 }
 
-// ForData returns the short job that trains on the data at a path.
-func ForData(path string) ([]byte, error) {
+// ForData returns the short job that trains on the data at a path, and at any further ones.
+func ForData(path string, more ...string) ([]byte, error) {
 	if _, err := os.Stat(filepath.Join(path, "job.json")); err == nil {
 		return nil, fault.Input(fmt.Errorf("%s is a working directory: name a job file or data, or continue there with fathom run --resume --workdir %s", text.Line(path), text.Shell(path)))
 	}
@@ -54,5 +54,9 @@ func ForData(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(map[string]any{"data": map[string]string{"root": root, "train": path}})
+	var train any = path // followers have stored this text
+	if len(more) > 0 {
+		train = append([]string{path}, more...)
+	}
+	return json.Marshal(map[string]any{"data": map[string]any{"root": root, "train": train}})
 }

@@ -173,10 +173,10 @@ func OfSideTable(d job.Data, f *storage.File, pattern string) bool {
 	if len(d.SideTables) == 0 {
 		return false
 	}
-	name := barePath(f.NameIn(d.Root, pattern))
+	name := wholePath(d.Root, f.NameIn(d.Root, pattern))
 	for _, t := range d.SideTables {
 		for _, files := range t.Files {
-			files = barePath(files)
+			files = wholePath(d.Root, files)
 			if matches, _ := path.Match(files, name); matches || name == files || strings.HasPrefix(name, files+"/") { // the job has checked the pattern
 				return true
 			}
@@ -185,10 +185,13 @@ func OfSideTable(d job.Data, f *storage.File, pattern string) bool {
 	return false
 }
 
-// barePath returns a file name or URL without a version or the settings of its store.
-func barePath(name string) string {
-	if name, _ = bucket.CutVersion(name); bucket.IsURL(name) {
-		name, _, _ = strings.Cut(name, "?")
+// wholePath returns a file name or URL as one text, whether it is relative to the root or not. It has neither a version nor the
+// settings of a store.
+func wholePath(root, name string) string {
+	name, _ = bucket.CutVersion(name)
+	at, _, err := bucket.Locate(root, name)
+	if err != nil { // reading the file reports that
+		return name
 	}
-	return path.Clean(name)
+	return path.Join(at.Bucket, at.Path)
 }
