@@ -121,7 +121,7 @@ const noKey, noRow = -1, -2
 func (l *lookup) rowsOf(v *Values) []int {
 	rows := make([]int, v.Count(l.key))
 	for record := range rows {
-		key := v.sent.Text(l.key, record)
+		key := v.sent.view(l.key, record)
 		if row, listed := l.Place(key); listed {
 			rows[record] = row
 		} else if rows[record] = noRow; key == "" {

@@ -48,7 +48,9 @@ func (v *Values) Refill(column, n int, supply func(record int) (bool, error)) er
 // forget is Reset for one kept column.
 func (v *Values) forget(column int) {
 	v.sent.items -= len(v.sent.columns[column].items)
-	v.sent.columns[column] = sentColumn{}
+	if len(v.sent.columns[column].records) > 0 { // Refill still reads them
+		v.sent.columns[column] = sentColumn{}
+	}
 	v.records[column] = 0
 	for _, i := range v.readers[column] {
 		c := &v.e.Cols[i]

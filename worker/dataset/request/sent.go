@@ -9,6 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
@@ -63,12 +64,27 @@ func (v *Values) Keep() {
 // KeepAlso is Keep for one more column, whose Text is wanted. Without Keep, the result cannot be written to a file. The column may be -1.
 func (v *Values) KeepAlso(column int) {
 	if v.sent == nil {
-		v.Keep()
-		v.sent.only = make([]bool, len(v.readers))
+		v.keepNothing()
 	}
 	if v.sent.only != nil && column >= 0 {
 		v.sent.only[column] = true
 	}
+}
+
+// keepNothing begins a Sent without any kept column. No log holds such a one, so the next request uses its memory again.
+func (v *Values) keepNothing() {
+	if v.partial == nil {
+		v.Keep()
+		v.partial = v.sent
+		v.partial.only = make([]bool, len(v.readers))
+	}
+	s := v.partial
+	for i, c := range s.columns {
+		s.columns[i] = sentColumn{items: c.items[:0], weights: c.weights[:0], records: c.records[:0]}
+	}
+	clear(s.only)
+	s.Request, s.Arm, s.text, s.items = "", "", s.text[:0], 0
+	v.sent = s
 }
 
 func (v *Values) keeps(column int) bool {
@@ -82,9 +98,6 @@ func (s *Sent) Text(column, record int) string {
 		return ""
 	}
 	items, weights, shape := c.record(record)
-	if shape == sentOne && len(items) == 1 {
-		return items[0].ID()
-	}
 	var texts []string
 	weighted := map[string]float64{}
 	for i, x := range items {
@@ -104,7 +117,15 @@ func (s *Sent) Text(column, record int) string {
 	return string(text)
 }
 
-// Sent returns what was kept, which nothing changes any more after Reset; nil: nothing was.
+// view is Text without a copy where the value is one text. The result is valid until Reset.
+func (s *Sent) view(column, record int) string {
+	if items, _, shape := s.columns[column].record(record); shape == sentOne && len(items) == 1 && items[0].kind == valueText {
+		return cells.UnsafeString(items[0].text)
+	}
+	return s.Text(column, record)
+}
+
+// Sent returns what was kept, or nil. After Keep, nothing changes it any more once Reset is called.
 func (v *Values) Sent() *Sent { return v.sent }
 
 // Bytes is about the memory that the values take, or more than SentBytesMax.

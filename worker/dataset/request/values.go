@@ -35,6 +35,7 @@ type Values struct {
 	dense   [][]float32 // by dense input, record after record
 	ages    []ageTimes
 	sent    *Sent // what is kept as it was sent; nil: nothing
+	partial *Sent // see keepNothing
 	logged  []job.LoggedColumn
 	unread  error
 	lookups []lookup
