@@ -77,6 +77,10 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	if e := j.Spec.Data.Events; e != nil {
 		e.Trained = job.NewTrained(f.tag(), link.Number, all.Trained(f.arrivals.all, link))
 	}
+	for _, file := range link.Files {
+		_, written := job.ParseFeedback(file.Name)
+		j.Spec.Data.FeedbackUntil = max(j.Spec.Data.FeedbackUntil, written)
+	}
 	if delay := j.Spec.Data.LabelDelay; delay.Waits() {
 		delay.Window.Without = all.Barred()
 		var skipped []string

@@ -82,8 +82,9 @@ var Rules = map[string]Rule{
 	tritonCalls + "ModelStreamInfer": {Roles: askers},
 	tritonCalls + "RepositoryIndex":  {Roles: askers},
 
-	"/v1/events": {Roles: []Role{Tracker, Admin}},
-	Rollback:     {Roles: admins, Audited: true},
+	"/v1/events":   {Roles: []Role{Tracker, Admin}},
+	"/v1/feedback": {Roles: []Role{Tracker, Admin}},
+	Rollback:       {Roles: admins, Audited: true},
 
 	"/metrics": {Roles: people},
 	"/logs":    {Roles: people},

@@ -27,7 +27,7 @@ const (
 	Worker      Role = "worker"      // may pull and push
 	Serve       Role = "serve"       // answers requests with a trained model
 	Client      Role = "client"      // may send such requests
-	Tracker     Role = "tracker"     // may also send events, from which the model learns
+	Tracker     Role = "tracker"     // may also send events and feedback, from which the model learns
 	Admin       Role = "admin"       // a person who may do everything
 	Submitter   Role = "submitter"   // a person who may look, submit confined jobs, and control those
 	Viewer      Role = "viewer"      // a person, or a monitor, who may look

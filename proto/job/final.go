@@ -154,5 +154,6 @@ var finalRules = map[string]rule{
 	"spec.data.fields[].fold_span":                means("For a `clock`, the length of a day in its unit, such as 86400. In updates and the final stage, a record's statistics then [leave out its own day](features.md#how-leakage-is-prevented).").in(0, 1<<50).byDefault("random folds"),
 	"spec.data.fields[].clock":                    means("Marks the quantile field that has the time of a record. Statistics then [count only the past](features.md#how-leakage-is-prevented). With `unused`, the model does not read it.").byDefault("`false`"),
 	"spec.data.learned":                           means("Checksums by which fathom [recognizes the records that a model has learned](splits.md#learned-records). fathom fills them in."),
+	"spec.data.feedback_until":                    means("When the newest file of [feedback](feedback.md) was written that the model has trained on, in milliseconds since 1970. Servers read only later files. A follower fills it in.").in(0, 1e15),
 	"spec.data.seen":                              means("The held-out splits that have such records or none at all, and are therefore not scored. fathom fills them in."),
 }

@@ -121,6 +121,7 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	next.Spec.Data = next.Spec.Data.FittedLike(before.Spec.Data.withoutConstants())
 	next.Spec.Data.keepClock(&before.Spec.Data)
 	next.Spec.Data.Learned = before.Spec.Data.Learned
+	next.Spec.Data.FeedbackUntil = max(next.Spec.Data.FeedbackUntil, before.Spec.Data.FeedbackUntil)
 	next.Spec.Data.keepDelay(&before.Spec.Data, hash)
 	next.keepCalendar(before.Calendar(), steps)
 	next.keepNetwork(before)

@@ -150,7 +150,7 @@ var resourceRules = map[string]rule{
 	"spec.launch.serve.plain":                means("Serves without TLS and authentication, for use behind an ingress or a service mesh."),
 	"spec.launch.serve.allow_namespace":      means("Other namespaces whose pods may send requests."),
 	"spec.launch.serve.catalog":              means("The URL of [the catalog of items](shop.md#the-catalog). It is read again when it changes."),
-	"spec.launch.serve.events":               means("The URL of the folder in which the servers keep the [events](shop.md) that they are sent."),
+	"spec.launch.serve.events":               means("The URL of the folder in which the servers keep the [events](shop.md) or the [feedback](feedback.md) that they are sent."),
 	"spec.launch.serve.events_redis":         means("The URL of a Redis or Valkey server that passes events among the servers at once."),
 	"spec.launch.serve.events_flush_seconds": means("The time between two files of events or lists.").in(0, 3600).byDefault("`5`"),
 	"spec.launch.serve.split":                means("[Shares the users](shop.md#comparing-versions) among labels or versions, such as `[stable=90, current=10]`."),

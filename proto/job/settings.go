@@ -94,6 +94,7 @@ var settings = map[string]setting{
 	"spec.data.events.histories":     {writer: byEither},
 	"spec.data.events.trained":       {writer: byFathom},
 	"spec.data.events.unlearned":     {writer: byFathom},
+	"spec.data.feedback_until":       {writer: byFathom},
 	"spec.data.format":               {},
 	"spec.data.group":                {},
 	"spec.data.header":               {},

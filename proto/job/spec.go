@@ -101,6 +101,8 @@ type Data struct {
 	// a trained model also those of its own. Seen names the held-out splits in which the workers have found a fingerprint, or no record.
 	Learned []string `json:"learned,omitempty"`
 	Seen    []string `json:"seen,omitempty"`
+	// FeedbackUntil is when the newest file of feedback was written that a follower has trained on, in milliseconds since 1970.
+	FeedbackUntil int64 `json:"feedback_until,omitempty"`
 	// Identity decides the split and the fold of a record.
 	Identity Identity `json:"identity,omitzero"`
 	// Header reports whether csv and tsv files start with a line of column names

@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -30,6 +31,8 @@ type Question struct {
 	Other  *Predictions
 	Name   string
 	Scores []string
+	// FeedbackDelay asks for the scores of a server whose labels come so late, against the frozen ones. It may be nil.
+	FeedbackDelay *time.Duration
 	// Warnings are about the terms of the question.
 	Warnings []string
 }
@@ -43,6 +46,8 @@ type asking struct {
 	records *dataset.Split
 	texts   func() ([]string, error, bool)
 	source  job.Data
+	// corrected has the scores of a replay, or is nil.
+	corrected []float32
 }
 
 // CheckEvaluable refuses a model that Answer is not for.
@@ -69,6 +74,11 @@ func (p *Predictions) Answer(ctx context.Context, q *Question) (_ *report.Evalua
 	next, stop := iter.Pull2(records.Texts(ctx))
 	defer stop()
 	p.asking = &asking{Question: q, records: records, texts: next, source: p.source}
+	if q.FeedbackDelay != nil {
+		if p.asking.corrected, err = p.replay(ctx, q, records); err != nil {
+			return nil, err
+		}
+	}
 	if err := p.score(ctx); err != nil {
 		return nil, err
 	}
@@ -147,6 +157,9 @@ func (p *Predictions) survey(ctx context.Context, q *Question, records *dataset.
 	if len(q.Scores) > 0 {
 		d.Against = "column " + strings.Join(q.Scores, ", ")
 	}
+	if q.FeedbackDelay != nil {
+		d.Against = "the model without feedback"
+	}
 	const pieces, pieceRows = 16, 1024
 	var b dataset.Batch
 	for lo := int64(0); lo < records.Rows(); lo += max(pieceRows, records.Rows()/pieces) {
@@ -188,7 +201,7 @@ func (a *asking) readTexts(ctx context.Context, c *piece) error {
 		if err != nil || !ok {
 			return cmp.Or(err, dataset.ErrChanged)
 		}
-		for k, text := range row[len(a.By):] {
+		for k, text := range row[len(a.By):][:len(a.Scores)] {
 			score, ok := explain.Number(text, a.source.Decimal)
 			if !ok || !(math.Abs(score) <= math.MaxFloat32) {
 				where, err := a.records.LocateRow(ctx, at)

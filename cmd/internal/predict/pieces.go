@@ -141,6 +141,9 @@ func (s *scoring) work(ctx context.Context, thread, _ int, c *piece) error {
 	if s.metricsOnly {
 		return nil
 	}
+	if s.asking != nil && s.asking.corrected != nil {
+		s.asking.correct(c)
+	}
 	if s.explaining != nil {
 		if err := s.explaining.explain(ctx, s.records, c); err != nil {
 			return err

@@ -40,7 +40,7 @@ type receipt struct {
 	Removed int `json:"removed,omitempty"`
 }
 
-// openEvents reads the events that the one model of an event log lacks.
+// openEvents reads the events that the one model of an event log lacks. Without such a model, the folder is for feedback.
 func (s *Server) openEvents(ctx context.Context) (err error) {
 	for _, f := range s.models {
 		if f.standing.Load().current.model.Data.Events == nil {
@@ -53,7 +53,7 @@ func (s *Server) openEvents(ctx context.Context) (err error) {
 	}
 	f := s.eventsOf
 	if f == nil {
-		return fault.Input(errors.New("--events needs a model that was trained on an event log; see docs/event-logs.md"))
+		return s.openFeedback(ctx)
 	}
 	f.events, err = intake.New(ctx, s.Events, f.name, f.withModels, s.Registry, s.Log)
 	return err
@@ -104,6 +104,10 @@ func holdingAll(versions []*version, use func([]*engine.Model) error) (used bool
 
 // takeEvents answers POST /v1/events.
 func (s *Server) takeEvents(w http.ResponseWriter, r *http.Request) {
+	if s.feedbackOf != nil {
+		fail(w, failure{http.StatusNotFound, errors.New("the server has no model of an event log: send labelled records to /v1/feedback")})
+		return
+	}
 	if s.eventsOf == nil {
 		fail(w, failure{http.StatusNotFound, errors.New("the server takes no events: start it with --events FOLDER")})
 		return

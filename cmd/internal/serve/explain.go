@@ -41,7 +41,11 @@ func (d *reader) explanations(ctx context.Context, q *engine.Request) ([]byte, e
 		if err != nil {
 			return nil, err
 		}
-		all[record] = explainer.JSON(found)
+		explanation := explainer.JSON(found)
+		if len(q.Shifts) > 0 { // the model has one prediction, and the sum must stay its logit
+			explanation.(map[string]any)["contributions"].(map[string]float32)["fathom_feedback"] = q.Shifts[record]
+		}
+		all[record] = explanation
 	}
 	return marshal(all), nil
 }

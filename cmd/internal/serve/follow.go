@@ -45,6 +45,8 @@ type followed struct {
 	events   *intake.Intake // nil: it takes none
 	// removed has the ascending keys of the users whom the store or any version has removed. taking guards it.
 	removed []uint64
+	// feedback is nil if it takes none.
+	feedback *intake.Feedback
 	// lastRead is the newest catalog that a version has loaded, or nil.
 	lastRead atomic.Pointer[readCatalog]
 	// catalogError is why the files of the catalog are not in service, or empty.
@@ -288,6 +290,9 @@ func (u *update) commit() {
 	u.dropped = nil // before settleHeap, which is to free them
 	if changed && u.events != nil {
 		u.events.Prune()
+	}
+	if changed && u.feedback != nil {
+		u.feedback.Prune()
 	}
 	if changed && is.current.model.CurrentCatalog() != nil {
 		settleHeap()

@@ -38,6 +38,8 @@ type constant struct {
 	value  float32
 	schema fsm.Schema
 	sizes  []int
+	// sets change its job.
+	sets []string
 }
 
 func (m constant) Head(context.Context) (artifact.Head, error) {
@@ -77,7 +79,7 @@ func publish(t *testing.T, place, name string, step uint64, p float64) string {
 func write(t *testing.T, dir, name string, m constant, p float64) {
 	t.Helper()
 	j, err := job.Parse("job.yaml", []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: clicks-`+name+`}, spec: {defaults: none, model: {name: lr},
-data: {format: csv, train: [train.csv], fields: [{name: page}]}}}`), nil)
+data: {format: csv, train: [train.csv], fields: [{name: page}]}}}`), m.sets)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -37,8 +37,9 @@ func (s *Server) routes() http.Handler {
 	s.tritonRoutes(mux)
 	all := http.NewServeMux()
 	s.rollbackRoute(all)
-	const events = "/v1/events"
-	all.Handle("POST "+events, http.NewCrossOriginProtection().Handler(s.Identity.HandlerAs(http.HandlerFunc(s.takeEvents), events)))
+	for path, take := range map[string]http.HandlerFunc{"/v1/events": s.takeEvents, "/v1/feedback": s.takeFeedback} {
+		all.Handle("POST "+path, http.NewCrossOriginProtection().Handler(s.Identity.HandlerAs(take, path)))
+	}
 	all.Handle("/", s.Identity.HandlerAs(mux, proto.GRPCInferenceService_ModelInfer_FullMethodName, "/v2/health/live", "/v2/health/ready"))
 	if s.Local {
 		return withErrors(localOnly(all), s.metrics.failed)

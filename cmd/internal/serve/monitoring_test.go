@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -18,7 +19,13 @@ func TestMonitoringAsksForMetricsThatExist(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
 	model := described(t, checkpoint.Field{Name: "user", Unknown: new(0.5)})
-	s, _ := serving(t, Config{Models: []Source{{Location: model}}, Registry: registry})
+	s, _ := serving(t, Config{Models: []Source{{Location: model}}, Registry: registry, Events: eventsIn(t.TempDir())})
+	takeFeedback(t, s)
+	var records []string
+	for id := range 20 {
+		records = append(records, fmt.Sprintf(`{"fathom_id": %d, "user": 17, "tags": null, "age": 3, "label": 1}`, id))
+	}
+	sendFeedback(t, s, records)
 	s.models["clicks"].follower.Store(&caughtup.Status{NewestDay: time.Now()})
 	families, err := registry.Gather()
 	if err != nil {
@@ -38,7 +45,7 @@ func TestMonitoringAsksForMetricsThatExist(t *testing.T) {
 			t.Errorf("%s: asks for none", file)
 		}
 		for _, name := range names {
-			if !slices.Contains(exported, name) && name != "fathom_serve_events_up" { // e2e/serving reads that one, which needs an event log
+			if !slices.Contains(exported, name) {
 				t.Errorf("%s: nothing exports %s", file, name)
 			}
 		}

@@ -72,7 +72,7 @@ type Config struct {
 	LogShare    float64
 	// LogKeep are columns that the log keeps although no model reads them.
 	LogKeep []string
-	// Events says where POST /v1/events keeps them. Without a folder, it takes none.
+	// Events says where POST /v1/events and POST /v1/feedback keep what they take. Without a folder, they take nothing.
 	Events intake.Config
 	// Split shares the users among the versions of a model, by texts such as canary=10. SplitBy is the user's column, or empty.
 	Split   []string
@@ -95,6 +95,8 @@ type Server struct {
 	split    split
 	http     *http.Server
 	grpc     *grpc.Server
+	// feedbackOf is the model that takes labelled records, or nil.
+	feedbackOf *followed
 	// stopping is set at shutdown, when requests should go to other servers.
 	stopping atomic.Bool
 	// connections counts the open HTTP connections.
@@ -201,6 +203,9 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	taking, stopTaking := context.WithCancel(context.WithoutCancel(ctx)) // open requests still bring events
 	if s.eventsOf != nil {
 		following.Go(func() { lost = s.eventsOf.events.Run(taking) })
+	}
+	if s.feedbackOf != nil {
+		following.Go(func() { lost = s.feedbackOf.feedback.Run(taking) })
 	}
 	defer func() {
 		stop()

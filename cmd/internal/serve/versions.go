@@ -213,6 +213,9 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 	if err == nil && f.events != nil {
 		err = f.events.Prepare(ctx, m, before.model)
 	}
+	if err == nil && f.feedback != nil {
+		err = f.feedback.Prepare(ctx, m)
+	}
 	if err == nil && before != nil {
 		m.IndexLike(before.model)
 	}

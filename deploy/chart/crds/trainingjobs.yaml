@@ -383,6 +383,13 @@ spec:
                         description: The column with the id of the user.
                         type: string
                     type: object
+                  feedback_until:
+                    description: When the newest file of feedback was written that
+                      the model has trained on, in milliseconds since 1970. Servers
+                      read only later files. A follower fills it in.
+                    maximum: 1000000000000000
+                    minimum: 0
+                    type: integer
                   fields:
                     description: The input features of the model.
                     items:
@@ -1875,7 +1882,7 @@ spec:
                         type: integer
                       events:
                         description: The URL of the folder in which the servers keep
-                          the events that they are sent.
+                          the events or the feedback that they are sent.
                         type: string
                       events_flush_seconds:
                         description: The time between two files of events or lists.

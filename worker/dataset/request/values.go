@@ -34,6 +34,7 @@ type Values struct {
 	fixed   ScoringValues
 	dense   [][]float32 // by dense input, record after record
 	ages    []ageTimes
+	timed   recordTimes
 	sent    *Sent // what is kept as it was sent; nil: nothing
 	partial *Sent // see keepNothing
 	logged  []job.LoggedColumn
@@ -104,7 +105,8 @@ func NewValues(d job.Data) (*Values, error) {
 // Another returns an empty reader of the same columns, which shares all that never changes. Several goroutines may call it.
 func (v *Values) Another() *Values {
 	return &Values{e: encode.New(v.e.Schema), names: v.names, kinds: v.kinds, index: v.index, readers: v.readers, derived: v.derived, records: make([]int, len(v.records)),
-		fields: v.fields, fixed: v.fixed, logged: v.logged, numbers: v.numbers, dense: make([][]float32, len(v.dense)), ages: agesOf(v.e.Schema)}
+		fields: v.fields, fixed: v.fixed, logged: v.logged, numbers: v.numbers, dense: make([][]float32, len(v.dense)), ages: agesOf(v.e.Schema),
+		timed: recordTimes{column: v.timed.column}}
 }
 
 // Columns are the names of the columns; their places are what the other methods take.
@@ -120,6 +122,7 @@ func (v *Values) Reset() {
 	v.lookups = nil
 	clear(v.records)
 	v.resetAges()
+	v.timed.times = v.timed.times[:0]
 	for i := range v.dense {
 		v.dense[i] = v.dense[i][:0]
 	}
@@ -140,6 +143,7 @@ func (v *Values) Add(column int, x Value) error {
 	}
 	v.addDense(column, x)
 	v.addTimes(column, x)
+	v.noteTime(column, x)
 	for _, i := range v.readers[column] {
 		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
 		switch {

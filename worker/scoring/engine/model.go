@@ -49,6 +49,7 @@ type Model struct {
 	scorers  chan *network.Scorer
 	waiting  atomic.Int64
 	small    together
+	correct  func(*Request) // nil: scores stay as they are
 	// log and own are those of the model of an event log.
 	log eventLog
 	own *dataset.Catalog

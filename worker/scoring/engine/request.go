@@ -18,6 +18,8 @@ type Request struct {
 	// Strict refuses values that the model has not met in training.
 	Strict bool
 	Stages Stages
+	// Shifts has what the function of Model.Correct has added to the logit of each record, or is empty.
+	Shifts []float32
 	// Fault is set if scoring this request, or the batch that it was in, panicked.
 	Fault *Fault
 	// Unfilled is set by Read and Score, and filled says that it has used some ids.
@@ -51,6 +53,7 @@ func (r *Request) Reset() {
 	r.LookUp(r.sideTables...)
 	r.users = nil
 	r.ranked = nil
+	r.Shifts = r.Shifts[:0]
 	r.Unfilled, r.filled = Unfilled{}, false
 	r.retrieved = r.retrieved[:0]
 	r.N, r.Strict, r.Fault, r.Stages = 0, false, nil, Stages{Begun: time.Now()}
@@ -63,6 +66,9 @@ func (r *Request) Score(ctx context.Context) ([]float32, error) {
 	}
 	if err := r.score(ctx); err != nil {
 		return nil, err
+	}
+	if correct := r.model.correct; correct != nil {
+		correct(r)
 	}
 	return r.scores, nil
 }

@@ -59,7 +59,7 @@ If --model is a model store, the pods load each new model without a restart.`,
 	f.StringVar(&s.Secret, "secret", "", "secret with the servers' certificate (default NAME-serve-tls)")
 	f.StringVar(&s.Catalog, "catalog", "", "URL of the catalog of items, or with --claim their path below /models")
 	f.StringVar(&s.Encoding, "encoding", "", "encoding of a text catalog, such as windows-1252")
-	f.StringVar(&s.Events, "events", "", "take events at POST /v1/events, and keep them in the folder at this URL (docs/shop.md)")
+	f.StringVar(&s.Events, "events", "", "take labelled records at POST /v1/feedback, or events at POST /v1/events, and keep them in the folder at this URL (docs/guides/feedback.md)")
 	f.StringVar(&s.EventsRedis, "events-redis", "", "URL of the Redis or Valkey server that passes events among the pods at once")
 	f.DurationVar(&s.EventsFlush, "events-flush", 0, "time between two files of events or lists (default 5s)")
 	f.StringSliceVar(&s.Split, "split", nil, "share the users among labels or versions, such as stable=90,current=10")

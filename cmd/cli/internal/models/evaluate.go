@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -78,6 +79,11 @@ scores of another program. The files may be larger than memory. See docs/evaluat
 	})
 	cmd.Flags().StringVar(&f.Name, "against", "", "`DIR` of a second model to compare with")
 	cmd.Flags().StringArrayVar(&f.Scores, "against-column", nil, "`COLUMN` with the scores of another program to compare with; repeat it for each prediction of the model")
+	cmd.Flags().Func("feedback-delay", "replay the records as a server with feedback would score them if each label came this `DURATION` late, such as 5m, and compare with the frozen model", func(text string) error {
+		delay, err := time.ParseDuration(text)
+		f.FeedbackDelay = &delay
+		return err
+	})
 	cmd.Flags().Float64SliceVar(&f.Thresholds, "threshold", []float64{0.5}, "probabilities from which on a record counts as positive, for the precision, the recall and the F1 score")
 	cmd.Flags().StringVar(&f.metric, "metric", "", "the metric in the tables of segments (default: auc, rmse or accuracy)")
 	cmd.Flags().StringVar(&f.out, "out", "", "file or URL to write instead of the standard output")
@@ -97,6 +103,8 @@ func (f *evaluateFlags) check() error {
 		return fmt.Errorf("-o %s: want table, json or html", f.format)
 	case f.Name != "" && len(f.Scores) > 0:
 		return errors.New("give either --against or --against-column")
+	case f.FeedbackDelay != nil && (*f.FeedbackDelay < 0 || f.Name != "" || len(f.Scores) > 0):
+		return errors.New("--feedback-delay compares with the frozen model: give a delay from 0s on, and neither --against nor --against-column")
 	case len(f.By) > explain.ColumnsMax || slices.Contains(f.By, "") || len(slices.Compact(slices.Sorted(slices.Values(f.By)))) < len(f.By):
 		return fmt.Errorf("--by: name at most %d different columns", explain.ColumnsMax)
 	case len(f.Thresholds) > thresholdsMax || slices.ContainsFunc(f.Thresholds, func(t float64) bool { return math.IsNaN(t) || t < 0 || t > 1 }):
@@ -196,6 +204,13 @@ func withPredictions(ctx context.Context, a *app.App, f *evaluateFlags, location
 	}
 	if err := checkOut(ctx, a, f.out, d); err != nil {
 		return err
+	}
+	if f.FeedbackDelay != nil {
+		column, err := predict.FeedbackTime(models.Members[0].Job)
+		if err != nil {
+			return err
+		}
+		shown = append(shown, column)
 	}
 	if err := f.show(ctx, &d, split, shown); err != nil {
 		return err

@@ -1,5 +1,6 @@
 // Package intake has the events that a server knows and its models do not. They come from clients, from a folder to which all
 // servers write them, and from other servers through Redis. Every way leads to the same set, so their order and duplicates do not matter.
+// [Intake] has those of an event log, and [Feedback] the labelled records of a model with a binary label.
 package intake
 
 import (
@@ -55,7 +56,7 @@ var Defaults = Config{Flush: 5 * time.Second, Max: 1_000_000, Rate: 20_000}
 // Models calls use with the loaded versions of the model, the current one first. They stay loaded meanwhile.
 type Models func(use func([]*engine.Model) error) error
 
-// setting is what all parts of an Intake share. It does not change after New.
+// setting is what all parts of an Intake share. It does not change after New. A Feedback has no data, ids or format.
 type setting struct {
 	Config
 	log     *slog.Logger
@@ -68,6 +69,20 @@ type setting struct {
 	id string
 }
 
+func newSetting(c Config, models Models, to prometheus.Registerer, log *slog.Logger) (*setting, error) {
+	if c.Flush < time.Second || c.Flush > time.Hour || c.Max < BatchMax || c.Rate < 1 {
+		return nil, fault.Input(fmt.Errorf("--events-flush must be from 1s to 1h, --events-max at least %d, and --events-rate at least 1", BatchMax))
+	}
+	if err := checkpoint.CheckSpelling(c.Folder); err != nil {
+		return nil, fault.Input(fmt.Errorf("--events: %w", err))
+	}
+	return &setting{Config: c, log: log, metrics: newMetrics(to), models: models, id: strings.ToLower(rand.Text()[:8])}, nil
+}
+
+func (c Config) limiter() *rate.Limiter {
+	return rate.NewLimiter(rate.Limit(c.Rate), max(c.Rate, BatchMax))
+}
+
 // Intake is safe for concurrent use.
 type Intake struct {
 	*setting
@@ -75,25 +90,22 @@ type Intake struct {
 	clock   bool
 	limiter *rate.Limiter
 	memory  *memory
-	writer  *writer
+	writer  *writer[eventlog.SentEvent]
 	reader  *reader
-	redis   *sharing // nil: none
+	redis   *sharing[eventlog.SentEvent] // nil: none
 	// unlisted limits the warnings of listNewItems.
 	unlisted rate.Sometimes
 }
 
 // New reads the events that the models of a name lack. Run keeps them up to date.
 func New(ctx context.Context, c Config, name string, models Models, to prometheus.Registerer, log *slog.Logger) (*Intake, error) {
-	if c.Flush < time.Second || c.Flush > time.Hour || c.Max < BatchMax || c.Rate < 1 {
-		return nil, fault.Input(fmt.Errorf("--events-flush must be from 1s to 1h, --events-max at least %d, and --events-rate at least 1", BatchMax))
+	s, err := newSetting(c, models, to, log)
+	if err != nil {
+		return nil, err
 	}
-	if err := checkpoint.CheckSpelling(c.Folder); err != nil {
-		return nil, fault.Input(fmt.Errorf("--events: %w", err))
-	}
-	s := &setting{Config: c, log: log, metrics: newMetrics(to), models: models, id: strings.ToLower(rand.Text()[:8])}
-	in := &Intake{setting: s, limiter: rate.NewLimiter(rate.Limit(c.Rate), max(c.Rate, BatchMax))}
+	in := &Intake{setting: s, limiter: c.limiter()}
 	in.unlisted.Interval = time.Hour
-	err := models(func(all []*engine.Model) (err error) {
+	err = models(func(all []*engine.Model) (err error) {
 		if err := all[0].CheckTimed(); err != nil {
 			return fault.Input(fmt.Errorf("%w: serve it without this flag, and send a user's new items with the request", err))
 		}
@@ -104,14 +116,16 @@ func New(ctx context.Context, c Config, name string, models Models, to prometheu
 		if s.format, err = eventlog.NewEventWriter(s.data); err != nil {
 			return err
 		}
-		if in.writer, err = newWriter(ctx, s); err != nil {
+		if in.writer, err = newWriter(ctx, s, filesPerSecond, s.storeEvents); err != nil {
 			return err
 		}
 		in.reader.read, err = in.reader.readAll(ctx, all, nil)
 		return err
 	})
 	if err == nil && c.Redis != "" {
-		in.redis, err = newSharing(ctx, s, in.memory, name)
+		valid := func(e eventlog.SentEvent) bool { return s.format.Check(e) == nil }
+		take := func(_ context.Context, events []eventlog.SentEvent) error { return in.memory.add(nil, events) }
+		in.redis, err = newSharing(ctx, s, "events:"+name, valid, take)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--events: %w", err)
@@ -158,7 +172,7 @@ func (in *Intake) Add(ctx context.Context, all []eventlog.SentEvent, durable boo
 		in.metrics.count("refused", len(all))
 		return 0, ErrRate
 	}
-	var written *batch
+	var written *batch[eventlog.SentEvent]
 	err = in.models(func(models []*engine.Model) error {
 		kept := slices.DeleteFunc(slices.Clone(all), func(e eventlog.SentEvent) bool {
 			return slices.ContainsFunc(models, func(m *engine.Model) bool { return m.Removes(in.ids.Key(e.User)) })
@@ -167,7 +181,7 @@ func (in *Intake) Add(ctx context.Context, all []eventlog.SentEvent, durable boo
 		if len(kept) == 0 {
 			return nil
 		}
-		if written = in.writer.add(kept, durable); written == nil {
+		if written = in.writer.add(kept, len(kept), durable); written == nil {
 			in.metrics.count("refused", len(all))
 			return ErrBacklog
 		}

@@ -187,7 +187,7 @@ func TestTheBacklogIsBoundedAndItsLossIsReported(t *testing.T) {
 		folder := t.TempDir()
 		s := start(t, folder, func(c *Config) { c.Rate = 2 * waitingMax })
 		block(t, folder)
-		s.writer.add(make([]eventlog.SentEvent, waitingMax-1), false)
+		s.writer.add(make([]eventlog.SentEvent, waitingMax-1), waitingMax-1, false)
 		s.send(t, visits("last", "p1"), false, nil)
 		s.send(t, visits("refused", "p1"), false, ErrBacklog)
 		s.expect(t, "refused")

@@ -14,7 +14,7 @@ func newMetrics(to prometheus.Registerer) *metrics {
 	}
 	m := &metrics{
 		events: prometheus.NewCounterVec(prometheus.CounterOpts(gauge("events_total",
-			"Events that were taken, refused, written to the folder, evicted from memory, or unshared because Redis was down.")), []string{"outcome"}),
+			"Events or labelled records that were taken, refused, written to the folder, repeated, skipped as unreadable, evicted from memory, or unshared because Redis was down.")), []string{"outcome"}),
 		held:    prometheus.NewGauge(gauge("events_held", "Events in memory that a loaded model lacks.")),
 		waiting: prometheus.NewGauge(gauge("events_waiting", "Events that are taken and not yet in the folder.")),
 		up:      prometheus.NewGaugeVec(gauge("events_up", "1 if the last attempt to write the folder, to read it, or to reach Redis has worked, else 0."), []string{"part"}),

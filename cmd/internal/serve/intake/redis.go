@@ -20,7 +20,6 @@ import (
 	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/dataset/eventlog"
 )
 
 // PasswordEnv names the variable with the password of Redis, which other users could see in a command line.
@@ -43,9 +42,11 @@ var quietRedis = sync.OnceFunc(logging.Disable) // the client would print every 
 
 // sharing passes events between servers through a Redis stream. It only makes them arrive sooner than through the folder, so
 // it may lose some.
-type sharing struct {
+type sharing[T any] struct {
 	*setting
-	memory *memory
+	// take gets the events of other servers, if all of an entry are valid.
+	valid  func(T) bool
+	take   func(context.Context, []T) error
 	client *redisClient
 	// untidy limits the warnings of tidy.
 	untidy rate.Sometimes
@@ -53,14 +54,14 @@ type sharing struct {
 	// last is the id of the last entry that was read.
 	last    string
 	health  health
-	unsent  chan []eventlog.SentEvent
+	unsent  chan []T
 	backlog atomic.Int64
 	// refused is why the last attempt to send has failed, or nil.
 	refused atomic.Pointer[error]
 }
 
 // newSharing reads what the stream has. A server that is down is no error.
-func newSharing(ctx context.Context, in *setting, to *memory, name string) (*sharing, error) {
+func newSharing[T any](ctx context.Context, in *setting, name string, valid func(T) bool, take func(context.Context, []T) error) (*sharing[T], error) {
 	quietRedis()
 	identity, err := identityOf(ctx, in.Folder)
 	if err != nil {
@@ -70,7 +71,7 @@ func newSharing(ctx context.Context, in *setting, to *memory, name string) (*sha
 	if err != nil { // it may quote the password
 		return nil, fault.Input(errors.New("--events-redis: want a URL such as redis://HOST:6379/0, with TLS rediss://HOST:6379/0, or for Sentinel redis://HOST:26379?master_name=NAME"))
 	}
-	s := &sharing{setting: in, memory: to, client: client, stream: "fathom:events:" + name + ":" + identity, last: "0", unsent: make(chan []eventlog.SentEvent, unsentMax)}
+	s := &sharing[T]{setting: in, valid: valid, take: take, client: client, stream: "fathom:" + name + ":" + identity, last: "0", unsent: make(chan []T, unsentMax)}
 	s.untidy.Interval = time.Hour
 	s.health = health{setting: in, part: "redis", consequence: "Redis cannot be used, so the events of other servers come only through the folder"}
 	ctx, cancel := context.WithTimeout(ctx, 10*redisPause)
@@ -97,7 +98,7 @@ func identityOf(ctx context.Context, folder string) (identity string, err error)
 }
 
 // send never waits.
-func (s *sharing) send(events []eventlog.SentEvent) {
+func (s *sharing[T]) send(events []T) {
 	if s == nil {
 		return
 	}
@@ -109,7 +110,7 @@ func (s *sharing) send(events []eventlog.SentEvent) {
 	s.unsent <- events
 }
 
-func (s *sharing) run(ctx context.Context) {
+func (s *sharing[T]) run(ctx context.Context) {
 	var both sync.WaitGroup
 	both.Go(func() { s.publish(ctx) })
 	for ctx.Err() == nil {
@@ -128,8 +129,8 @@ func (s *sharing) run(ctx context.Context) {
 }
 
 // publish sends what waits, and tries until it works or ctx ends.
-func (s *sharing) publish(ctx context.Context) {
-	var events []eventlog.SentEvent
+func (s *sharing[T]) publish(ctx context.Context) {
+	var events []T
 	for ctx.Err() == nil {
 		if len(events) == 0 {
 			select {
@@ -155,7 +156,7 @@ func (s *sharing) publish(ctx context.Context) {
 }
 
 // append adds events to the stream. Each entry also drops those that are too old.
-func (s *sharing) append(ctx context.Context, events []eventlog.SentEvent) error {
+func (s *sharing[T]) append(ctx context.Context, events []T) error {
 	client := s.client.now()
 	kept := sharedFor + 2*s.Flush
 	oldest := strconv.FormatInt(time.Now().Add(-kept).UnixMilli(), 10)
@@ -179,7 +180,7 @@ func (s *sharing) append(ctx context.Context, events []eventlog.SentEvent) error
 }
 
 // tidy bounds the stream, and lets it expire after the last server. Events are shared even if that is not permitted.
-func (s *sharing) tidy(ctx context.Context, kept time.Duration) {
+func (s *sharing[T]) tidy(ctx context.Context, kept time.Duration) {
 	_, err := s.client.now().Pipelined(ctx, func(p redis.Pipeliner) error {
 		p.XTrimMaxLen(ctx, s.stream, entriesMax)
 		p.Expire(ctx, s.stream, kept)
@@ -191,7 +192,7 @@ func (s *sharing) tidy(ctx context.Context, kept time.Duration) {
 }
 
 // receive takes in some entries, and reports whether there were any. It waits for them unless block is negative.
-func (s *sharing) receive(ctx context.Context, block time.Duration) (bool, error) {
+func (s *sharing[T]) receive(ctx context.Context, block time.Duration) (bool, error) {
 	s.client.discover(ctx)
 	streams, err := s.client.now().XRead(ctx, &redis.XReadArgs{Streams: []string{s.stream, s.last}, Count: 1000, Block: block}).Result()
 	if s.client.redirect(err) {
@@ -202,19 +203,19 @@ func (s *sharing) receive(ctx context.Context, block time.Duration) (bool, error
 	} else if err != nil {
 		return false, err
 	}
-	var all []eventlog.SentEvent
+	var all []T
 	for _, entry := range streams[0].Messages {
 		s.last = entry.ID
 		if entry.Values["server"] == s.id {
 			continue
 		}
-		var events []eventlog.SentEvent
+		var events []T
 		text, _ := entry.Values["events"].(string) // anything else is no JSON
-		if json.Unmarshal([]byte(text), &events) != nil || slices.ContainsFunc(events, func(e eventlog.SentEvent) bool { return s.format.Check(e) != nil }) {
+		if json.Unmarshal([]byte(text), &events) != nil || slices.ContainsFunc(events, func(e T) bool { return !s.valid(e) }) {
 			s.log.Warn("an entry in Redis is skipped, because no server of this model has written it", "stream", s.stream, "entry", entry.ID)
 			continue
 		}
 		all = append(all, events...)
 	}
-	return true, s.memory.add(nil, all)
+	return true, s.take(ctx, all)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
+	"github.com/apache/arrow/go/v17/arrow/memory"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -40,6 +41,20 @@ func (e *Encoder) encodeLabels(rec arrow.Record) error {
 		}
 	}
 	return nil
+}
+
+// Positives reads labels that are in no file. Faults then has the bad ones, in their order.
+func (e *Encoder) Positives(texts []string) ([]bool, error) {
+	column := array.NewStringBuilder(memory.DefaultAllocator)
+	column.AppendValues(texts, nil)
+	e.Labels = make([]uint8, len(texts))
+	err := e.readLabels(column.NewArray())
+	slices.SortStableFunc(e.Faults, func(a, b fault.Record) int { return a.Row - b.Row })
+	positive := make([]bool, len(texts))
+	for r, label := range e.Labels {
+		positive[r] = label == block.LabelPositive
+	}
+	return positive, err
 }
 
 // readLabels is encodeLabels with LabelMinus.
