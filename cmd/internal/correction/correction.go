@@ -12,7 +12,6 @@ import (
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/shard"
@@ -127,6 +126,12 @@ func FieldsOf(d job.Data, trained []checkpoint.Field) Fields {
 // Width is how many keys a record has: one for each field, and one that all records share.
 func (f Fields) Width() int { return len(f) + 1 }
 
+// keyOf tells the values of fields apart that share their keys. The result is never 0, and its high bits are evenly spread.
+func keyOf(field int, key shard.Key) shard.Key {
+	const golden = 0x9e3779b97f4a7c15
+	return (key+shard.Key(field))*golden | 1
+}
+
 // Keys appends those of all records of a batch. A value has a key even if the model has no row for it.
 func (f Fields) Keys(dst []shard.Key, b *dataset.Batch) []shard.Key {
 	for record := range b.N {
@@ -136,9 +141,9 @@ func (f Fields) Keys(dst []shard.Key, b *dataset.Batch) []shard.Key {
 			if at := offsets[field]; at < offsets[field+1] {
 				key = b.Keys[at]
 			}
-			dst = append(dst, shard.Key(random.Word(uint64(key), uint64(field)))) // fields may share their keys
+			dst = append(dst, keyOf(field, key))
 		}
-		dst = append(dst, 0)
+		dst = append(dst, keyOf(-1, 0))
 	}
 	return dst
 }

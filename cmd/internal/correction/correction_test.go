@@ -25,7 +25,7 @@ func logOf(n int, drift float64) []*Label {
 	for i := range all {
 		user, frozen := rng.IntN(len(effects)), rng.NormFloat64()-1
 		truth := frozen + drift*(effects[user]+math.Sin(2*math.Pi*float64(i)/1440))
-		all[i] = &Label{ID: uint64(i), At: start + int64(i)*60e6, Keys: []shard.Key{shard.Key(1 + user), shard.Key(100 + rng.IntN(1000)), 0},
+		all[i] = &Label{ID: uint64(i), At: start + int64(i)*60e6, Keys: []shard.Key{keyOf(0, shard.Key(user)), keyOf(1, shard.Key(100+rng.IntN(1000))), keyOf(-1, 0)},
 			Score: float32(sigmoid(frozen)), Positive: rng.Float64() < sigmoid(truth)}
 	}
 	return all

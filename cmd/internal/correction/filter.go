@@ -2,6 +2,7 @@ package correction
 
 import (
 	"math"
+	"math/bits"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/shard"
@@ -47,6 +48,7 @@ func fading(seconds int64) *[parts]float32 {
 
 // effect is what the labels have told about one value, as of the second at.
 type effect struct {
+	key  shard.Key // 0: the place is free
 	at   int64
 	mean [parts]float32
 	// explained is how far the variance of each part is below its entry in variances.
@@ -56,51 +58,71 @@ type effect struct {
 // filter is an extended Kalman filter with a diagonal covariance. The effects of a record's values share its residual, each by its
 // uncertainty. So a storm that delays all flights is not blamed on every aircraft.
 type filter struct {
-	places  map[shard.Key]int32
+	// effects is a hash table with linear probing. A lookup misses the cache once, and in a map it would miss it three times.
 	effects []effect
+	used    int
 }
 
-// of returns the parts of a value's effect at a time in microseconds.
-func (f *filter) of(key shard.Key, at int64) (mean [parts]float32) {
-	place, known := f.places[key]
-	if !known {
-		return mean
+// find returns the effect of a key, or the free place for it, whose means are 0.
+func (f *filter) find(key shard.Key) *effect {
+	place, _ := bits.Mul64(uint64(key), uint64(len(f.effects)))
+	for f.effects[place].key != key && f.effects[place].key != 0 {
+		if place++; place == uint64(len(f.effects)) {
+			place = 0
+		}
 	}
-	e := &f.effects[place]
-	for p, left := range fading(at/1e6 - e.at) {
-		mean[p] = e.mean[p] * left
-	}
-	return mean
+	return &f.effects[place]
 }
 
-// advance returns the place of a value's effect, after fading it until a second.
-func (f *filter) advance(key shard.Key, second int64) int32 {
-	place, known := f.places[key]
-	if !known {
-		place = int32(len(f.effects))
-		f.places[key] = place
-		f.effects = append(f.effects, effect{at: second})
+// reserve makes room for the keys of one label, so that no effect moves while it is learned.
+func (f *filter) reserve() {
+	needed := f.used + fieldsMax + 1
+	if 3*needed <= 2*len(f.effects) {
+		return
 	}
-	if e := &f.effects[place]; second > e.at {
+	old := f.effects
+	f.effects = make([]effect, 5*needed/2)
+	for _, e := range old {
+		if e.key != 0 {
+			*f.find(e.key) = e
+		}
+	}
+}
+
+// weighed returns the weighted sum of an effect's parts at a second.
+func (e *effect) weighed(weights *[parts]float32, second int64) float32 {
+	left := fading(second - e.at)
+	return float32(weights[0]*left[0]*e.mean[0]) + float32(weights[1]*left[1]*e.mean[1]) + float32(weights[2]*left[2]*e.mean[2])
+}
+
+// advance returns the effect of a value, after fading it until a second.
+func (f *filter) advance(key shard.Key, second int64) *effect {
+	e := f.find(key)
+	if e.key == 0 {
+		e.key, e.at = key, second
+		f.used++
+	}
+	if second > e.at {
 		for p, left := range fading(second - e.at) {
 			e.mean[p] *= left
 			e.explained[p] *= left * left
 		}
 		e.at = second
 	}
-	return place
+	return e
 }
 
 // learn takes in a label. offset is added to its frozen logit.
 func (f *filter) learn(l *Label, offset float64) {
-	var places [fieldsMax + 1]int32
+	f.reserve()
+	var effects [fieldsMax + 1]*effect
 	// covariances are those of each part with the record's logit.
 	var covariances [fieldsMax + 1][parts]float64
 	second := l.At / 1e6
 	mean, variance := logit(l.probability())+offset, 0.0
 	for i, key := range l.Keys {
-		places[i] = f.advance(key, second)
-		e := &f.effects[places[i]]
+		e := f.advance(key, second)
+		effects[i] = e
 		for p, left := range fading(e.at - second) { // a late label tells less about the present
 			covariances[i][p] = float64(left) * (variances[p] - float64(e.explained[p]))
 			mean += float64(e.mean[p] * left)
@@ -112,8 +134,7 @@ func (f *filter) learn(l *Label, offset float64) {
 	information := float64(predicted * (1 - predicted))
 	gain := 1 / (1 + float64(information*variance))
 	step := gain * (l.truth() - predicted)
-	for i := range l.Keys {
-		e := &f.effects[places[i]]
+	for i, e := range effects[:len(l.Keys)] {
 		for p, covariance := range covariances[i] {
 			e.mean[p] += float32(covariance * step)
 			e.explained[p] += float32(covariance * covariance * information * gain)

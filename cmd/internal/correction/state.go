@@ -47,7 +47,8 @@ type state struct {
 
 // build returns the state of labels with different ids, which are in the order of compare.
 func build(labels []*Label) *state {
-	s := &state{places: map[shard.Key]int32{}}
+	s := new(state)
+	s.reserve()
 	known := labels[:fitPoint(len(labels))]
 	if len(known) > 0 {
 		s.fit(known)
@@ -81,8 +82,9 @@ func (s *state) fit(labels []*Label) {
 			s.learn(labels[learned], offsets[learned])
 		}
 		for k, key := range l.Keys {
-			for p, mean := range s.of(key, l.At) {
-				r.columns[k*parts+p][row] = mean
+			e := s.find(key)
+			for p, left := range fading(l.At/1e6 - e.at) {
+				r.columns[k*parts+p][row] = e.mean[p] * left
 			}
 		}
 		frozen = append(frozen, float32(logit(l.probability())))
@@ -118,18 +120,17 @@ func (s *state) choose(labels []*Label) (places []int) {
 // shifts sets those of some records, which are 0 so far.
 func (s *state) shifts(dst []float32, keys []shard.Key, times []int64) {
 	width := len(s.weights) / parts
+	var found [128]*effect
 	for k := range width {
-		weights := [parts]float32(s.weights[k*parts:])
-		var shift float32
-		for r, at := range times {
-			key := keys[r*width+k]
-			if r == 0 || key != keys[(r-1)*width+k] || at != times[r-1] { // candidates share their context
-				shift = 0
-				for p, mean := range s.of(key, at) {
-					shift += float32(weights[p] * mean)
-				}
+		weights := (*[parts]float32)(s.weights[k*parts:])
+		for first := 0; first < len(times); first += len(found) {
+			some := times[first:min(first+len(found), len(times))]
+			for r := range some { // a loop of its own lets the processor wait for many effects at once
+				found[r] = s.find(keys[(first+r)*width+k])
 			}
-			dst[r] += shift
+			for r, at := range some {
+				dst[first+r] += found[r].weighed(weights, at/1e6)
+			}
 		}
 	}
 	for r, shift := range dst {

@@ -16,7 +16,7 @@ const (
 	// Settling takes one settleShare-th of a processor's time, after settleAtOnce of work. It is tried again every settlePause.
 	settleShare  = 10
 	settleAtOnce = 2 * time.Second
-	settlePause  = 50 * time.Millisecond
+	settlePause  = 100 * time.Millisecond
 	// The log tells the gain at pauses that double from reportPause to reportPauseMax, and when the server stops.
 	reportPause, reportPauseMax = time.Second, 5 * time.Minute
 	// withheldMax is the withheld shift of the logit above which the log warns.
@@ -50,11 +50,14 @@ func (f *Feedback) settleAndReport(ctx context.Context) {
 		f.learning.Lock()
 		f.settle()
 		f.learning.Unlock()
-		if all := f.summaries(); len(all) > 0 && all[0].Fitted > 0 && all[0].Summary != reported && (time.Now().After(next) || ctx.Err() != nil) {
-			f.report(all[0])
-			reported, next = all[0].Summary, time.Now().Add(pause)
-			pause = min(2*pause, reportPauseMax)
+		if time.Now().Before(next) && ctx.Err() == nil {
+			continue
 		}
+		if all := f.summaries(); len(all) > 0 && all[0].Fitted > 0 && all[0].Summary != reported {
+			f.report(all[0])
+			reported, pause = all[0].Summary, min(2*pause, reportPauseMax)
+		}
+		next = time.Now().Add(pause)
 	}
 }
 
