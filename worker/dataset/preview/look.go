@@ -60,8 +60,9 @@ const PartitionTime = source.PartitionTime
 
 // Bounds of a Table.
 const (
-	cellsMax   = 4_000_000
-	rowsWanted = 40_000
+	cellsMax     = 4_000_000
+	textBytesMax = 256 << 20
+	rowsWanted   = 40_000
 )
 
 // Look reads some records of the training files, whose format is known.

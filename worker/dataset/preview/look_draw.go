@@ -20,16 +20,15 @@ import (
 // drawing is a unit from which records are drawn.
 type drawing struct {
 	*source.Unit
-	seed uint64
+	seed uint64 // the number of its file
 	// left is how many records it has together with the later drawings of its file.
 	left int
 	// before delivers how many of these are wanted, and after takes what then remains.
 	before, after chan int
 }
 
-// drawn is what a drawing yields, as in a Table.
+// drawn is what a drawing yields beside its records, as in a Table.
 type drawn struct {
-	rows   [][]string
 	stored []string
 	broken error
 }
@@ -37,17 +36,19 @@ type drawn struct {
 // read takes about want records, of each file as many as it stands for.
 func (t *Table) read(ctx context.Context, opened *source.Texts, files []lookedFile, want int) error {
 	all := t.drawings(files, want)
-	t.Rows = make([][]string, 0, min(int64(want), t.Total))
+	kept := newSample(int(min(int64(want), t.Total)), textBytesMax)
 	t.Stored = make([]string, len(t.Columns))
-	draw := func(ctx context.Context, _, i int, to *drawn) error { return all[i].draw(ctx, opened, t.Columns, to) }
+	draw := func(ctx context.Context, _, i int, to *drawn) error {
+		return all[i].draw(ctx, opened, t.Columns, kept, to)
+	}
 	err := parallel.InOrder(ctx, len(all), source.Decoders(), draw, func(_ int, d *drawn) error {
-		t.Rows = append(t.Rows, d.rows...)
 		t.Broken = cmp.Or(t.Broken, d.broken)
 		for c, stored := range d.stored { // a column has its type from the first file that gives it one
 			t.Stored[c] = cmp.Or(t.Stored[c], stored)
 		}
 		return nil
 	})
+	t.Rows = kept.rows()
 	for c, stored := range t.Stored {
 		t.Stored[c] = cmp.Or(stored, arrow.Null.String())
 	}
@@ -92,7 +93,7 @@ func (t *Table) drawings(files []lookedFile, want int) (chosen []drawing) {
 const drawnAtOnce = 128
 
 // draw decodes the unit. The drawing before it must have begun, because it waits for that.
-func (d drawing) draw(ctx context.Context, opened *source.Texts, columns []string, to *drawn) error {
+func (d drawing) draw(ctx context.Context, opened *source.Texts, columns []string, kept *sample, to *drawn) error {
 	*to = drawn{}
 	end := d.left - d.Records
 	wanted := -1 // not known yet
@@ -112,6 +113,8 @@ func (d drawing) draw(ctx context.Context, opened *source.Texts, columns []strin
 		}
 		records, good := d.choose(r, wanted)
 		wanted -= len(records)
+		left := d.left
+		placeOf := func(record int) place { return place{d.seed, left - record} }
 		if d.left -= int(r.Rec.NumRows()); d.left == end {
 			handOn()
 		}
@@ -122,7 +125,8 @@ func (d drawing) draw(ctx context.Context, opened *source.Texts, columns []strin
 			to.stored = storedTypes(opened, r, columns, source.Lacks(d.Src))
 		}
 		for some := range slices.Chunk(records, drawnAtOnce) {
-			to.rows = opened.AppendRows(to.rows, r, some)
+			some = kept.takes(some, placeOf)
+			kept.add(opened.AppendRows(nil, r, some), some, placeOf)
 		}
 		return nil
 	})

@@ -241,6 +241,11 @@ func peek(ctx context.Context, f source.File, d job.Data) (p peeked, err error) 
 		return p, err
 	}
 	names, _ = nameable(names)
+	rows := peekRows
+	if len(names) > columnsMax { // a part is enough to prefer this delimiter, after which the file is refused
+		names = names[:columnsMax+1]
+		rows = 2
+	}
 	f.Head = true
 	opened, err := source.OpenTexts(ctx, d, names, []source.File{f}, schema.Strict)
 	if err != nil {
@@ -250,12 +255,12 @@ func peek(ctx context.Context, f source.File, d job.Data) (p peeked, err error) 
 	if err != nil || len(units) == 0 {
 		return p, err
 	}
-	err = cmp.Or(units[0].Excerpt(0, peekRows), units[0]).EachRecord(ctx, func(r *cells.Records, n int, bad bool) bool {
+	err = cmp.Or(units[0].Excerpt(0, rows), units[0]).EachRecord(ctx, func(r *cells.Records, n int, bad bool) bool {
 		if bad {
 			p.broken, p.first = p.broken+1, cmp.Or(p.first, firstBroken(r))
 		}
 		p.rows = append(p.rows, opened.Row(r, n))
-		return len(p.rows) < peekRows
+		return len(p.rows) < rows
 	})
 	return p, err
 }

@@ -28,6 +28,9 @@ type body struct {
 	// read in full.
 	whole []byte
 	plain map[int64][]byte
+	// held is the claim of plain on the budget.
+	budget *Budget
+	held   int64
 
 	cursor
 	columns []cursor
@@ -42,12 +45,12 @@ const (
 	wholeMax = 1 << 20
 )
 
-func openBody(in io.ReaderAt, known *message) (*body, error) {
+func openBody(in io.ReaderAt, known *message, budget *Budget) (*body, error) {
 	m, err := readMessage(in, known.at, known.next)
 	if err != nil {
 		return nil, err
 	}
-	b := &body{in: in, m: m, codec: codecNone, plain: make(map[int64][]byte)}
+	b := &body{in: in, m: m, codec: codecNone, plain: make(map[int64][]byte), budget: budget}
 	ok := true
 	vector := func(i, width int64) []byte {
 		pos, n, there := m.header.vector(i, width)
@@ -166,6 +169,9 @@ func (b *body) next(lo, hi int64) ([]byte, error) {
 		return b.stored(off+lo, hi-lo)
 	}
 	if _, ok := b.plain[i]; !ok {
+		if err := b.hold(size); err != nil { // buffers may overlap
+			return nil, err
+		}
 		plain, err := b.stored(off, size)
 		if err == nil && b.codec != codecNone && size > 0 {
 			plain, err = b.decompress(plain)
@@ -177,6 +183,9 @@ func (b *body) next(lo, hi int64) ([]byte, error) {
 	}
 	return part(b.plain[i], lo, hi)
 }
+
+// hold claims more bytes for plain.
+func (b *body) hold(size int64) error { return b.budget.Hold(&b.held, b.held+min(size, 1<<48)) }
 
 // stored returns some bytes of the body as the file has them.
 func (b *body) stored(off, size int64) ([]byte, error) {
@@ -209,6 +218,9 @@ func (b *body) decompress(packed []byte) ([]byte, error) {
 	if packed = packed[8:]; n == -1 {
 		return packed, nil
 	}
+	if err := b.hold(n); err != nil {
+		return nil, err
+	}
 	var r io.Reader
 	switch b.codec {
 	case codecLZ4:
@@ -223,8 +235,7 @@ func (b *body) decompress(packed []byte) ([]byte, error) {
 	default:
 		return nil, fmt.Errorf("codec %d is not known", b.codec)
 	}
-	// The size may be damaged: memory grows with what comes out.
-	out := bytes.NewBuffer(make([]byte, 0, max(0, min(n, 64*size))+bytes.MinRead))
+	out := bytes.NewBuffer(make([]byte, 0, max(0, n)+bytes.MinRead))
 	if _, err := io.Copy(out, io.LimitReader(r, n+1)); err != nil {
 		return nil, fmt.Errorf("decompress: %w", err)
 	}
@@ -234,8 +245,11 @@ func (b *body) decompress(packed []byte) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
+// windowMax is the largest window that zstd's own decoder accepts by default. A frame makes the decoder allocate its window.
+const windowMax = 128 << 20
+
 var zstdReaders = sync.Pool{New: func() any {
-	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1))
+	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(windowMax))
 	if err != nil {
 		panic(fmt.Sprintf("worker/dataset/internal/arrowipc: BUG: %v", err)) // the options are constant
 	}

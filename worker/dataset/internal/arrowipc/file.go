@@ -35,6 +35,7 @@ type File struct {
 	dictionaries map[int64][]message
 	// stream says that a record batch sees the dictionaries before it, not all.
 	stream bool
+	size   int64
 }
 
 // Groups returns the number of record batches.
@@ -48,7 +49,7 @@ func (f *File) NumRows() int64 { return f.starts[len(f.starts)-1] }
 
 // Open finds schema, dictionaries and record batches of a file of the given size.
 func Open(in io.ReaderAt, size int64) (*File, error) {
-	f := &File{dictionaries: make(map[int64][]message), starts: []int64{0}}
+	f := &File{dictionaries: make(map[int64][]message), starts: []int64{0}, size: size}
 	head := make([]byte, min(size, int64(len(ipc.Magic))))
 	if err := ReadAt(in, head, 0); err != nil {
 		return nil, err

@@ -21,32 +21,41 @@ func samples(t testing.TB) [][]byte {
 	}
 }
 
-// FuzzFile: whatever the bytes, a file is read or refused.
+// FuzzFile: whatever the bytes, a file is read or refused, within bounded memory.
 func FuzzFile(f *testing.F) {
 	for _, b := range samples(f) {
 		f.Add(b)
+	}
+	for _, bomb := range bombs(f) {
+		f.Add(bomb.file)
 	}
 	f.Fuzz(readDamaged)
 }
 
 // TestDamagedBytes is a little of FuzzFile that runs every time.
 func TestDamagedBytes(t *testing.T) {
-	t.Parallel()
 	columnstest.Damage(t, samples(t), 60, readDamaged)
 }
 
+// readBytesMax counts garbage too.
+const readBytesMax = 1 << 30
+
 func readDamaged(t *testing.T, b []byte) {
 	in := bytes.NewReader(b)
-	file, err := Open(in, int64(len(b)))
+	var file *File
+	var err error
+	columnstest.Bounded(t, readBytesMax, func() { file, err = Open(in, int64(len(b))) })
 	if err != nil || file.NumRows() == 0 {
 		return
 	}
 	file.Extensions = true
 	for c := range file.Columns {
 		for _, row := range []int64{0, file.NumRows() / 2} {
-			if columns, err := file.Reader([]int{c}).Read(in, row, 100); err == nil && columns[0].Len() == 0 {
-				t.Fatal("no rows")
-			}
+			columnstest.Bounded(t, readBytesMax, func() {
+				if columns, err := file.Reader([]int{c}).Read(in, row, 8192); err == nil && columns[0].Len() == 0 {
+					t.Fatal("no rows")
+				}
+			})
 		}
 	}
 }

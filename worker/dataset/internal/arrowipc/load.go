@@ -43,6 +43,9 @@ func (r *Reader) load(b *body, n *node, lo, hi int64) (arrow.ArrayData, error) {
 	case *arrow.LargeListType:
 		err = f.lists(8)
 	case *arrow.FixedSizeListType:
+		if t.Len() > ListValuesMax {
+			return nil, ErrLongList
+		}
 		if err = f.validity(); err == nil {
 			err = f.child(0, f.from*int64(t.Len()), hi*int64(t.Len()))
 		}
@@ -120,7 +123,7 @@ func (f *field) fixed(bits int) error {
 
 // offsets reads where values begin and end, and returns the range they take together.
 // What is kept counts from its start.
-func (f *field) offsets(width int64) (lo, hi int64, err error) {
+func (f *field) offsets(width int64, lists bool) (lo, hi int64, err error) {
 	if err := f.validity(); err != nil {
 		return 0, 0, err
 	}
@@ -140,6 +143,9 @@ func (f *field) offsets(width int64) (lo, hi int64, err error) {
 		if at(i) < hi {
 			return 0, 0, fmt.Errorf("value %d ends before it begins", f.from+i)
 		}
+		if lists && at(i)-hi > ListValuesMax { // before its values are unpacked
+			return 0, 0, ErrLongList
+		}
 		hi = at(i)
 		if width == 4 {
 			binary.LittleEndian.PutUint32(out[4*i:], uint32(hi-lo))
@@ -154,7 +160,7 @@ func (f *field) offsets(width int64) (lo, hi int64, err error) {
 }
 
 func (f *field) texts(width int64) error {
-	lo, hi, err := f.offsets(width)
+	lo, hi, err := f.offsets(width, false)
 	if err != nil {
 		return err
 	}
@@ -162,7 +168,7 @@ func (f *field) texts(width int64) error {
 }
 
 func (f *field) lists(width int64) error {
-	lo, hi, err := f.offsets(width)
+	lo, hi, err := f.offsets(width, true)
 	if err != nil {
 		return err
 	}

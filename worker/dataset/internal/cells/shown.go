@@ -30,7 +30,8 @@ func ShownOf(a arrow.Array) func(r int) string {
 	}
 }
 
-// ShowRows sets dst[i*stride] to what Shown returns for rows[i]. The results share one allocation.
+// ShowRows sets dst[i*stride] to what Shown returns for rows[i]. The results share one allocation, unless they are long: one that is kept
+// must not keep much memory of those that are dropped.
 func ShowRows(dst []string, stride int, a arrow.Array, rows []int) {
 	room := shownRooms.Get().(*[]byte)
 	joined, ends := (*room)[:0], make([]int, 0, 128)
@@ -47,9 +48,17 @@ func ShowRows(dst []string, stride int, a arrow.Array, rows []int) {
 			ends = append(ends, len(joined))
 		}
 	}
-	all, from := string(joined), 0
+	const sharedBytesMax = 64 // of the average row
+	all, from := "", 0
+	if len(joined) <= sharedBytesMax*len(rows) {
+		all = string(joined)
+	}
 	for i, end := range ends {
-		dst[i*stride] = all[from : end-1]
+		if all != "" {
+			dst[i*stride] = all[from : end-1]
+		} else {
+			dst[i*stride] = string(joined[from : end-1])
+		}
 		from = end
 	}
 	*room = joined

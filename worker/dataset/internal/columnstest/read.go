@@ -5,6 +5,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"runtime/metrics"
 	"testing"
 )
 
@@ -36,6 +37,19 @@ func UpTo(n int) []int {
 		out[i] = i
 	}
 	return out
+}
+
+// Bounded fails if f allocates more than most bytes, garbage included. No other test may run beside it.
+func Bounded(t testing.TB, most uint64, f func()) {
+	t.Helper()
+	allocated := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(allocated)
+	before := allocated[0].Value.Uint64()
+	f()
+	metrics.Read(allocated)
+	if taken := allocated[0].Value.Uint64() - before; taken > most {
+		t.Fatalf("%d MiB were allocated, want at most %d", taken>>20, most>>20)
+	}
 }
 
 // Damage reads copies of each sample with one to three other bytes.

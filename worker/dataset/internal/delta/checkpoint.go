@@ -59,11 +59,12 @@ func (s *state) checkpoint(in io.ReaderAt, size int64) error {
 		return errors.New("it has none of the columns of a checkpoint")
 	}
 	reader := file.Reader(numbers, false)
-	for lo := int64(0); lo < file.NumRows(); lo += batchRows {
+	for lo := int64(0); lo < file.NumRows(); {
 		arrays, err := reader.Read(in, lo, int(min(batchRows, file.NumRows()-lo)))
 		if err != nil {
 			return err
 		}
+		lo += int64(arrays[0].Len())
 		r := row{columns: map[string]arrow.Array{}}
 		for i, a := range arrays {
 			r.columns[file.Columns[numbers[i]].Name] = a

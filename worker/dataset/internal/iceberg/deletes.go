@@ -151,11 +151,12 @@ func (p positions) read(in io.ReaderAt, size int64) (err error) {
 		return errors.New("it does not have the columns file_path and pos")
 	}
 	reader := file.Reader([]int{0, 1}, false)
-	for lo := int64(0); lo < file.NumRows(); lo += batchRows {
+	for lo := int64(0); lo < file.NumRows(); {
 		arrays, err := reader.Read(in, lo, int(min(batchRows, file.NumRows()-lo)))
 		if err != nil {
 			return err
 		}
+		lo += int64(arrays[0].Len())
 		for i := range arrays[1].Len() {
 			row, ok := numberAt(arrays[1], i)
 			if !ok {

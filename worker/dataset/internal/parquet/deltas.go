@@ -94,7 +94,15 @@ func (p *page) decodeTexts(l *leaf, e format.Encoding, body []byte, s *scratch) 
 	if shares && len(s.shared) != len(s.i32) {
 		return errDeltas
 	}
+	var shared int64
+	for i := 0; shares && i < len(s.shared); i++ {
+		shared += int64(max(0, s.shared[i]))
+	}
+	if err := s.budget.Hold(&s.sharedHeld, shared); err != nil {
+		return err
+	}
 	t, before := &p.texts, 0
+	t.data = slices.Grow(t.data[:0], int(shared)+len(body))
 	t.reset(0)
 	for i, own := range s.i32 {
 		start := len(t.data)

@@ -15,6 +15,12 @@ const oldDictionary format.Encoding = 2
 func (p *page) decode(l *leaf, e format.Encoding, body []byte, s *scratch) (err error) {
 	p.kind, p.data = pageFixed, body
 	unsupported := fmt.Errorf("encoding %s is not supported for this type", e)
+	if e == format.DeltaBinaryPacked || e == format.DeltaLengthByteArray || e == format.DeltaByteArray {
+		// These pages are decoded as a whole, into slices that grow: up to three numbers for a value, and its bytes.
+		if err := s.budget.Hold(&s.deltasHeld, 16*int64(p.left)+int64(len(body))); err != nil {
+			return err
+		}
+	}
 	switch e {
 	case format.Plain:
 		if l.width == 0 {

@@ -38,6 +38,8 @@ type File struct {
 	chunks []chunk
 	// arrowSchema is the schema that the writer had, in base64, if it was one of Arrow.
 	arrowSchema string
+	// end is where the footer begins.
+	end int64
 
 	// mu guards pages, the starts of pages that readers came past, by index of chunks.
 	mu    sync.Mutex
@@ -101,7 +103,7 @@ func OpenMapped(in io.ReaderAt, size int64, mapping []Mapped) (*File, error) {
 // newFile keeps of the footer what reading needs, which is a small part of it. end is
 // where the footer begins.
 func newFile(meta *format.FileMetaData, end int64, mapping []Mapped) (*File, error) {
-	f := &File{starts: make([]int64, 1, len(meta.RowGroups)+1), pages: make(map[int][]pageStart)}
+	f := &File{starts: make([]int64, 1, len(meta.RowGroups)+1), pages: make(map[int][]pageStart), end: end}
 	var err error
 	if f.Columns, f.leaves, err = columnsOf(meta.Schema, mapping); err != nil {
 		return nil, fmt.Errorf("its footer is damaged: %w", err)

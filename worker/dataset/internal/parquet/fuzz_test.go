@@ -22,39 +22,49 @@ func samples(t testing.TB) [][]byte {
 	}
 }
 
-// FuzzFile: whatever the bytes, a file is read or refused.
+// FuzzFile: whatever the bytes, a file is read or refused, within bounded memory.
 func FuzzFile(f *testing.F) {
 	for _, b := range samples(f) {
 		f.Add(b)
+	}
+	for _, bomb := range bombs(f) {
+		f.Add(bomb.file)
 	}
 	f.Fuzz(readDamaged)
 }
 
 // TestDamagedBytes is a little of FuzzFile that runs every time.
 func TestDamagedBytes(t *testing.T) {
-	t.Parallel()
 	columnstest.Damage(t, samples(t), 300, readDamaged)
 }
 
+// readBytesMax counts garbage too.
+const readBytesMax = 1 << 30
+
 func readDamaged(t *testing.T, b []byte) {
 	in := bytes.NewReader(b)
-	file, err := Open(in, int64(len(b)))
+	var file *File
+	var err error
+	columnstest.Bounded(t, readBytesMax, func() {
+		if file, err = Open(in, int64(len(b))); err == nil {
+			file.UseWriterTypes()
+		}
+	})
 	if err != nil {
 		return
 	}
-	file.UseWriterTypes()
 	for c := range file.Columns {
 		if file.Columns[c].Unsupported != "" || file.NumRows() == 0 {
 			continue
 		}
 		r := file.Reader([]int{c}, true)
 		for _, row := range []int64{0, file.NumRows() / 2} {
-			n := int(min(file.NumRows()-row, 100))
-			if columns, err := r.Read(in, row, n); err != nil {
-				r = file.Reader([]int{c}, true)
-			} else if columns[0].Len() != n {
-				t.Fatalf("%d rows of %d", columns[0].Len(), n)
-			}
+			n := int(min(file.NumRows()-row, 8192))
+			columnstest.Bounded(t, readBytesMax, func() {
+				if columns, err := r.Read(in, row, n); err == nil && (columns[0].Len() == 0 || columns[0].Len() > n) {
+					t.Fatalf("%d rows of %d", columns[0].Len(), n)
+				}
+			})
 		}
 	}
 }

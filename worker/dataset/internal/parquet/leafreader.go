@@ -7,14 +7,17 @@ import (
 	"slices"
 
 	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/arrowipc"
 )
 
 // leafReader reads the entries of one physical column: values and nulls, and in lists
 // also where rows begin.
 type leafReader struct {
-	f    *File
-	leaf *leaf
-	in   window
+	f      *File
+	leaf   *leaf
+	in     window
+	budget *arrowipc.Budget
 
 	// group is the row group, -1 before the first; row counts its rows that have begun.
 	group int
@@ -25,6 +28,8 @@ type leafReader struct {
 	page page
 	mem  scratch
 	dict *dictionary
+	// dictHeld is the claim of dictionaries on the budget.
+	dictHeld int64
 
 	// reps and defs are levels of a list's entries, from at on not used yet.
 	reps, defs []uint8
@@ -136,6 +141,9 @@ func (r *leafReader) readDictionary(in *window, h *pageHeader, c *chunk) error {
 	if err != nil {
 		return err
 	}
+	if err := r.budget.Hold(&r.dictHeld, 2*int64(h.UncompressedPageSize)); err != nil { // the page, and its values
+		return err
+	}
 	r.dict, err = newDictionary(r.leaf, h, c.codec, body)
 	return err
 }
@@ -236,7 +244,7 @@ func (r *leafReader) seek(group int, row int64) error {
 			}
 			continue
 		}
-		n := int(min(row-r.row, int64(r.page.left)))
+		n := int(min(row-r.row, int64(r.page.left), levelBlock))
 		_, stored, err := r.levels(n)
 		if err == nil {
 			err = r.page.skip(r.leaf.width, stored)

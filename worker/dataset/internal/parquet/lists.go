@@ -2,10 +2,13 @@ package parquet
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/arrowipc"
 )
 
-// levelBlock is how many levels of lists are decoded at a time.
+// levelBlock is how many levels of lists, or of rows that are passed over, are decoded at a time.
 const levelBlock = 4096
 
 // readList appends rows of a list to the output, to the end of the last one.
@@ -26,6 +29,7 @@ func (r *leafReader) readList(rows int) error {
 			continue
 		}
 		from, elements, stored := r.at, 0, 0
+		begun := len(o.offsets)
 		for ; r.at < len(r.reps); r.at++ {
 			if r.reps[r.at] == 0 {
 				if done == rows {
@@ -50,6 +54,9 @@ func (r *leafReader) readList(rows int) error {
 				}
 			}
 		}
+		if o.lengthOf(begun-1, elements) > arrowipc.ListValuesMax { // the other lists are within the block
+			return fmt.Errorf("row %d: %w", r.f.starts[r.group]+r.row-int64(len(o.offsets)-begun), arrowipc.ErrLongList)
+		}
 		if err := r.take(elements, r.defs[from:from+elements], stored); err != nil {
 			return err
 		}
@@ -57,6 +64,17 @@ func (r *leafReader) readList(rows int) error {
 			return nil // at the beginning of the next row
 		}
 	}
+}
+
+// lengthOf returns how many entries a list has so far, given those that are not yet in the output. It is 0 for the list -1.
+func (o *output) lengthOf(list, pending int) int {
+	switch {
+	case list < 0:
+		return 0
+	case list+1 < len(o.offsets):
+		return int(o.offsets[list+1] - o.offsets[list])
+	}
+	return o.n + pending - int(o.offsets[list])
 }
 
 // readLevels decodes the next levels of a list, of the next page if need be.

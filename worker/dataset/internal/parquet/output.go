@@ -3,6 +3,8 @@ package parquet
 import (
 	"fmt"
 	"slices"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/arrowipc"
 )
 
 // output collects the entries of a batch. While all values are of one dictionary, index
@@ -32,12 +34,16 @@ func (r *leafReader) begin() {
 	o.n, o.nulls, o.mode, o.dict = 0, 0, outputNulls, nil
 	o.present, o.index, o.offsets, o.lists = o.present[:0], o.index[:0], o.offsets[:0], o.lists[:0]
 	o.plain.reset(r.leaf.width)
+	o.plain.batch = true
 }
 
 // take appends n entries to the output. present says which of them have a value, nil
 // that all have; stored counts these.
 func (r *leafReader) take(n int, present []uint8, stored int) error {
 	o := &r.out
+	if err := r.budget.Spend(int64(n) * int64(max(r.leaf.width, arrowipc.EntryBytes))); err != nil {
+		return err
+	}
 	base := o.n
 	o.n += n
 	if stored < n && o.nulls == 0 {
@@ -55,16 +61,17 @@ func (r *leafReader) take(n int, present []uint8, stored int) error {
 		return nil
 	}
 	if r.page.kind != pageIndex {
-		if err := o.toPlain(base); err != nil {
+		if err := r.toPlain(base); err != nil {
 			return err
 		}
+		before := len(o.plain.data)
 		if err := r.page.read(&o.plain, stored); err != nil {
 			return err
 		}
 		if stored < n {
 			o.plain.spread(present, stored)
 		}
-		return nil
+		return r.budget.Spend(int64(len(o.plain.data) - before))
 	}
 	return r.takeIndices(base, n, present, stored)
 }
@@ -81,7 +88,7 @@ func (r *leafReader) takeIndices(base, n int, present []uint8, stored int) error
 		clear(o.index)
 	}
 	if o.mode == outputIndex && o.dict != r.dict {
-		if err := o.toPlain(base); err != nil {
+		if err := r.toPlain(base); err != nil {
 			return err
 		}
 	}
@@ -100,7 +107,7 @@ func (r *leafReader) takeIndices(base, n int, present []uint8, stored int) error
 		}
 	}
 	if o.mode == outputPlain {
-		if err := o.plain.gather(&r.dict.values, part[:stored]); err != nil {
+		if err := r.gather(r.dict, part[:stored]); err != nil {
 			return err
 		}
 		if stored < n {
@@ -130,17 +137,26 @@ func (o *output) fill(n int) {
 }
 
 // toPlain writes out the base entries so far as values.
-func (o *output) toPlain(base int) error {
+func (r *leafReader) toPlain(base int) error {
+	o := &r.out
 	switch o.mode {
 	case outputNulls:
 		o.plain.zeros(base)
 	case outputIndex:
-		if err := o.plain.gather(&o.dict.values, o.index[:base]); err != nil {
+		if err := r.gather(o.dict, o.index[:base]); err != nil {
 			return err
 		}
 	}
 	o.mode = outputPlain
 	return nil
+}
+
+// gather appends entries of a dictionary to the plain values.
+func (r *leafReader) gather(d *dictionary, index []int32) error {
+	if err := r.budget.Spend(d.sizeOf(index)); err != nil {
+		return err
+	}
+	return r.out.plain.gather(&d.values, index)
 }
 
 func ones(p []uint8, n int) []uint8 {

@@ -8,12 +8,16 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/arrowipc"
 )
 
 // dictionary holds the values that the indices of a chunk's pages mean.
 type dictionary struct {
 	values
 	n int
+	// longest is the size of the longest byte array.
+	longest int32
 	// array is made when it is first asked for.
 	array arrow.Array
 }
@@ -39,7 +43,22 @@ func newDictionary(l *leaf, h *pageHeader, codec format.CompressionCodec, body [
 	}
 	d := &dictionary{n: int(head.NumValues)}
 	d.reset(l.width)
-	return d, p.read(&d.values, d.n)
+	err := p.read(&d.values, d.n)
+	for i := 1; i < len(d.offsets); i++ {
+		d.longest = max(d.longest, d.offsets[i]-d.offsets[i-1])
+	}
+	return d, err
+}
+
+// sizeOf returns an upper bound of the bytes that the byte arrays at some indices have.
+func (d *dictionary) sizeOf(index []int32) (size int64) {
+	if d.longest <= arrowipc.ShortEntryBytes {
+		return int64(len(index)) * int64(d.longest)
+	}
+	for _, i := range index {
+		size += int64(d.offsets[i+1] - d.offsets[i])
+	}
+	return size
 }
 
 // page is a data page whose values are being read.
@@ -137,6 +156,9 @@ type scratch struct {
 	i64   []int64
 	// shared has the lengths of the prefixes that texts have in common with the one before.
 	shared []int32
+	// These are the claims on the budget of the page, and of the numbers and the prefixes that its deltas stand for.
+	budget                           *arrowipc.Budget
+	pageHeld, deltasHeld, sharedHeld int64
 }
 
 // open begins to read a data page. body is as load returned it.
@@ -161,6 +183,9 @@ func (p *page) open(l *leaf, h *pageHeader, c *chunk, body []byte, s *scratch) e
 		}
 	}
 	if codec != format.Uncompressed {
+		if err := s.budget.Hold(&s.pageHeld, int64(size)); err != nil {
+			return err
+		}
 		s.page = slices.Grow(s.page[:0], size)[:size]
 		if size > 0 { // pages without values may have no body at all
 			if err := decompress(codec, s.page, body); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 	"github.com/pierrec/lz4/v4"
 
+	"github.com/fathom-train/fathom/worker/dataset/internal/arrowipc"
 	"github.com/fathom-train/fathom/worker/dataset/internal/columnstest"
 )
 
@@ -30,6 +31,8 @@ type handColumn struct {
 	dictN  int32
 	pages  []handPage
 	values int64 // of all pages
+	// claimed is what headers say that a page unpacks to, or 0 for the truth.
+	claimed int32
 }
 
 // handPage is a data page of version 1.
@@ -65,7 +68,7 @@ func handFile(t testing.TB, rows int64, columns ...handColumn) []byte {
 		meta.Schema = append(meta.Schema, c.schema...)
 		at := int64(len(out))
 		page := func(h format.PageHeader, body []byte, badCRC bool) {
-			h.UncompressedPageSize = int32(len(body))
+			h.UncompressedPageSize = max(c.claimed, int32(len(body)))
 			if c.pack != nil {
 				body = c.pack(body)
 			}
@@ -310,7 +313,7 @@ func TestCompressedPagesMarkedAsPlain(t *testing.T) {
 		DataPageHeaderV2: thrift.New(format.DataPageHeaderV2{NumValues: 5, IsCompressed: thrift.New(false)})}
 	for _, body := range [][]byte{packed, want} {
 		var p page
-		if err := p.open(&leaf{kind: kindInt, width: 8}, &h, &chunk{codec: format.Lz4Raw}, body, new(scratch)); err != nil || !bytes.Equal(p.data, want) {
+		if err := p.open(&leaf{kind: kindInt, width: 8}, &h, &chunk{codec: format.Lz4Raw}, body, &scratch{budget: arrowipc.NewBudget(0)}); err != nil || !bytes.Equal(p.data, want) {
 			t.Errorf("a page of %d bytes: %v, %v", len(body), p.data, err)
 		}
 	}

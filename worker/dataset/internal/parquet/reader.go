@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
 	"github.com/fathom-train/fathom/compute/parallel"
+	"github.com/fathom-train/fathom/worker/dataset/internal/arrowipc"
 )
 
 // Reader reads rows of some columns. It is for one goroutine, and remembers the pages it
@@ -22,7 +23,8 @@ type Reader struct {
 	f       *File
 	columns []columnReader
 	// texts says that the 16 bytes of a UUID are read as its text.
-	texts bool
+	texts  bool
+	budget *arrowipc.Budget
 }
 
 type columnReader struct {
@@ -33,17 +35,18 @@ type columnReader struct {
 // Reader returns a reader of the columns with these numbers. uuids says that UUIDs are
 // text, not the 16 bytes they are stored as.
 func (f *File) Reader(columns []int, uuids bool) *Reader {
-	r := &Reader{f: f, texts: uuids, columns: make([]columnReader, len(columns))}
+	r := &Reader{f: f, texts: uuids, columns: make([]columnReader, len(columns)), budget: arrowipc.NewBudget(f.end)}
 	for i, c := range columns {
 		r.columns[i].Column = &f.Columns[c]
 		for l := range f.Columns[c].leaves {
-			r.columns[i].leaves = append(r.columns[i].leaves, &leafReader{f: f, leaf: &f.Columns[c].leaves[l], group: -1})
+			leaf := &leafReader{f: f, leaf: &f.Columns[c].leaves[l], group: -1, budget: r.budget, mem: scratch{budget: r.budget}}
+			r.columns[i].leaves = append(r.columns[i].leaves, leaf)
 		}
 	}
 	return r
 }
 
-// Read returns n rows from row on, which the file must have, as a column each. These are
+// Read returns n rows from row on, which the file must have, as a column each, or fewer if the rows are large. These are
 // valid until the next call; dictionaries stay as they are.
 func (r *Reader) Read(in io.ReaderAt, row int64, n int) ([]arrow.Array, error) {
 	return r.ReadSpans(in, Span{row, n})
@@ -57,6 +60,23 @@ type Span struct {
 
 // ReadSpans is Read for several ranges, without the rows between them.
 func (r *Reader) ReadSpans(in io.ReaderAt, spans ...Span) ([]arrow.Array, error) {
+	all := 0
+	for _, s := range spans {
+		all += s.Rows
+	}
+	return r.budget.Fit(all, func(n int) ([]arrow.Array, error) { return r.read(in, firstRows(spans, n)) })
+}
+
+// firstRows returns the spans of the first n rows.
+func firstRows(spans []Span, n int) (first []Span) {
+	for i := 0; n > 0; i++ {
+		first = append(first, Span{spans[i].First, min(n, spans[i].Rows)})
+		n -= spans[i].Rows
+	}
+	return first
+}
+
+func (r *Reader) read(in io.ReaderAt, spans []Span) ([]arrow.Array, error) {
 	group := r.f.groupOf(spans[0].First)
 	return parallel.Map(len(r.columns), either(r.Distant, columnsAtOnce, 1), func(i int) (_ arrow.Array, err error) {
 		c := &r.columns[i]
@@ -66,6 +86,9 @@ func (r *Reader) ReadSpans(in io.ReaderAt, spans ...Span) ([]arrow.Array, error)
 			}
 			if err != nil {
 				err = fmt.Errorf("row group %d, column %q: %w", c.leaves[0].groupAt(group), c.Name, err)
+				for _, l := range c.leaves {
+					l.group = -1 // it has stopped within a page
+				}
 			}
 		}()
 		return c.read(in, spans, r.texts)
@@ -129,6 +152,9 @@ func (r *leafReader) array(uuids, dictionary bool) (arrow.Array, error) {
 		valid = pack(o.present)
 	}
 	if dictionary && o.mode == outputIndex && o.dict.n <= o.n {
+		if err := r.budget.Spend(o.dict.sizeOf(o.index)); err != nil { // a consumer may write them out
+			return nil, err
+		}
 		if o.dict.array == nil {
 			a, err := r.leaf.array(&o.dict.values, o.dict.n, 0, nil, uuids)
 			if err != nil {
@@ -140,7 +166,7 @@ func (r *leafReader) array(uuids, dictionary bool) (arrow.Array, error) {
 		index := newArray(arrow.PrimitiveTypes.Int32, o.n, o.nulls, valid, [][]byte{arrow.Int32Traits.CastToBytes(o.index)})
 		return array.NewDictionaryArray(&arrow.DictionaryType{IndexType: index.DataType(), ValueType: values.DataType()}, index, values), nil
 	}
-	if err := o.toPlain(o.n); err != nil {
+	if err := r.toPlain(o.n); err != nil {
 		return nil, err
 	}
 	return r.leaf.array(&o.plain, o.n, o.nulls, valid, uuids)

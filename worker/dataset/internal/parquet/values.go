@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"unsafe"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/arrowipc"
 )
 
 // values are decoded values of one physical type, in the layout of Arrow.
@@ -16,6 +18,8 @@ type values struct {
 	fixed   []byte
 	data    []byte
 	offsets []int32
+	// batch says that they are the rows of a read, and not those of a page.
+	batch bool
 }
 
 func (v *values) reset(width int) {
@@ -43,6 +47,9 @@ func (v *values) zeros(n int) {
 
 // bytes appends a byte array.
 func (v *values) bytes(b []byte) error {
+	if v.batch && len(v.data)+len(b) > arrowipc.BatchBytesMax {
+		return arrowipc.ErrBatch
+	}
 	if len(v.data)+len(b) > math.MaxInt32 {
 		return fmt.Errorf("%d rows have more than %d bytes of text", len(v.offsets), math.MaxInt32)
 	}

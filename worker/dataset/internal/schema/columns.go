@@ -33,6 +33,23 @@ func FindColumn(names []string, want string) (int, error) {
 	return 0, errors.New(fault.Unknown("column", want, names))
 }
 
+// SpellingIn returns a function that gives the name which FindColumn finds, or else the wanted one, without searching all names.
+func SpellingIn(names []string) func(want string) string {
+	folded := func(name string) string { return strings.ToLower(strings.ToUpper(normalName(name))) }
+	alike := map[string][]string{}
+	for _, name := range names {
+		key := folded(name)
+		alike[key] = append(alike[key], name)
+	}
+	return func(want string) string {
+		some := alike[folded(want)]
+		if i, err := FindColumn(some, want); err == nil {
+			return some[i]
+		}
+		return want
+	}
+}
+
 // normalName returns the normal form of a column's name.
 func normalName(name string) string { return unicode15.NFC(strings.TrimFunc(name, normal.BlankRune)) }
 

@@ -56,23 +56,22 @@ func (j *jsonDecoder) reset() {
 // add implements lineDecoder.
 func (j *jsonDecoder) add(record []byte) (col int, msg string) {
 	j.rows++
-	for i := range j.found {
-		j.found[i] = found{values: j.found[i].values[:0]}
-	}
 	j.path = j.path[:0]
 	err := j.line.begin(record)
 	if err == nil {
 		err = j.line.end(j.find(0, false))
 	}
 	for i := range j.columns {
-		c := &j.columns[i]
+		c, f := &j.columns[i], &j.found[i]
+		if len(f.values) == 0 && !j.d.read[i].needed {
+			continue // of thousands of columns a line may have few, so their gaps are filled later, in one go
+		}
+		c.fill(j.rows - 1)
 		if err == nil {
-			err = j.take(c, &j.d.read[i], &j.found[i])
+			err = j.take(c, &j.d.read[i], f)
 		}
-		if len(c.values) == int(c.ends[j.rows-1]) {
-			c.item(nil, 1) // missing, with or without lists
-		}
-		c.ends = append(c.ends, int32(len(c.values)))
+		c.fill(j.rows)
+		*f = found{values: f.values[:0]}
 	}
 	if err != nil {
 		return -1, jsonFault(err)
@@ -268,6 +267,16 @@ func (c *jsonColumn) container(column string, n spelling.Node) error {
 	return nil
 }
 
+// fill ends the records up to a number. Those without a value get a missing one, with or without lists.
+func (c *jsonColumn) fill(rows int) {
+	for len(c.ends) <= rows {
+		if len(c.values) == int(c.ends[len(c.ends)-1]) {
+			c.item(nil, 1)
+		}
+		c.ends = append(c.ends, int32(len(c.values)))
+	}
+}
+
 func (c *jsonColumn) item(v []byte, weight float64) {
 	c.features.add(v)
 	c.values = append(c.values, weight)
@@ -296,7 +305,9 @@ func (c *jsonColumn) beginLists(separator string) {
 func (j *jsonDecoder) finish() *cells.Records {
 	fields, columns := make([]arrow.Field, len(j.columns)), make([]arrow.Array, len(j.columns))
 	for i := range j.columns {
-		switch c := &j.columns[i]; {
+		c := &j.columns[i]
+		c.fill(j.rows)
+		switch {
 		case c.weighted:
 			columns[i] = c.array()
 		case c.lists:

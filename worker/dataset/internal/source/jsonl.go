@@ -63,6 +63,9 @@ func (j *jsonDialect) columns() []string { return j.names }
 // lines are enough: they only tell the letter case of the names.
 const linesListed, linesMatched = 10_000, 100
 
+// batchCells bounds a record batch, in which a member that a line lacks takes memory too.
+const batchCells = 4 << 20
+
 // openJSON opens a file of JSON Lines.
 func openJSON(f File, _ job.Data, s *schema.Schema) (Source, error) {
 	t, j := newJSONFile(f, &member{})
@@ -73,12 +76,12 @@ func openJSON(f File, _ job.Data, s *schema.Schema) (Source, error) {
 		return nil, err
 	}
 	names := j.columns()
+	spelled := schema.SpellingIn(names)
+	t.batchRows = batchCells / (1 + len(s.Columns))
 	j.paths, j.read, j.verbatim = map[string]jsonPath{}, make([]jsonRead, 1+len(s.Columns)), s.Verbatim
 	for c, name := range append([]string{s.Label}, s.Columns...) {
 		j.read[c].name = name
-		if i, err := schema.FindColumn(names, name); err == nil {
-			name = names[i]
-		}
+		name = spelled(name)
 		p, known := j.paths[name]
 		if known && p.col >= 0 {
 			return nil, f.Bad("column %q is read under two names, as %q too", j.read[p.col].name, j.read[c].name)
@@ -91,6 +94,9 @@ func openJSON(f File, _ job.Data, s *schema.Schema) (Source, error) {
 				}
 				j.paths[name[:i]] = jsonPath{p.col, true}
 			}
+		}
+		if s.Verbatim { // no field takes the values apart, and there may be many thousands of columns
+			continue
 		}
 		j.read[c].whole = s.Unpacks(j.read[c].name)
 		if !j.read[c].whole {

@@ -40,8 +40,8 @@ type table interface {
 	NumRows() int64
 }
 
-// tableReader reads rows of the columns it was made for: n, or those up to the end of the
-// group. They are valid until the next call.
+// tableReader reads rows of the columns it was made for: n, or fewer if the group ends or the rows are
+// large. They are valid until the next call.
 type tableReader interface {
 	Read(in io.ReaderAt, row int64, n int) ([]arrow.Array, error)
 }
@@ -76,6 +76,9 @@ func newTable(f File, d job.Data, s *schema.Schema, rows table, all []column) (*
 
 // Scan implements source.
 func (t *tableFile) Scan(context.Context) (units []*Unit, err error) {
+	if rows := t.rows.NumRows(); rows < 0 || rows > rowsOfAnyFile+rowsPerByteMax*t.Size {
+		return nil, t.Bad("it is damaged: it claims %d rows in %d bytes", rows, t.Size)
+	}
 	if t.rules >= job.RulesNormal {
 		for int64(len(units))*BlockRows < t.rows.NumRows() {
 			units = append(units, Rows(t, t.rows.NumRows(), len(units)))
@@ -101,6 +104,9 @@ func (t *tableFile) Scan(context.Context) (units []*Unit, err error) {
 	}
 	return units, nil
 }
+
+// Units take memory, so a file may have rowsOfAnyFile rows, and rowsPerByteMax more for each of its bytes.
+const rowsOfAnyFile, rowsPerByteMax = 1 << 32, 1 << 10
 
 // maxUnitRows bounds a group that is a unit.
 const maxUnitRows = 1 << 30

@@ -1,9 +1,11 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"sync"
 
@@ -20,6 +22,8 @@ const (
 	RecordBytesMax = 1 << 20
 	// unitBytesMax ends a unit early, so that column offsets fit 32 bits.
 	unitBytesMax = 256 << 20
+	// batchBytes is about how much of a unit is decoded at a time.
+	batchBytes = 32 << 20
 )
 
 // dialect is one text format in one file.
@@ -53,6 +57,8 @@ type textFile struct {
 	// start and line are where the records begin, after a header.
 	start int64
 	line  int
+	// batchRows bounds the rows of a record batch, unless it is 0.
+	batchRows int
 	// seen is what scan noticed.
 	seen [fault.OddKinds]fault.Tally
 	// loaders are reused between loads.
@@ -149,28 +155,51 @@ func (t *textFile) Load(ctx context.Context, u *Unit, consume func(*cells.Record
 		l = &loader{dec: t.dialect.decoder()}
 	}
 	defer t.loaders.Put(l)
-	if err := t.read(l, u); err != nil {
-		return err
+	for rest := *u; ; {
+		r, err := t.decode(l, &rest)
+		if err != nil {
+			return err
+		}
+		ended := rest.Lo == rest.Hi || rest.excerpt && rest.Records == 0
+		if rest.Records < 0 || ended && rest.Records > 0 {
+			return fmt.Errorf("%s: %w", t.Path, fault.ErrChanged)
+		}
+		if err := consume(r); err != nil || ended {
+			return err
+		}
+	}
+}
+
+// decode returns the first record batch of a unit, and leaves the other records in it.
+func (t *textFile) decode(l *loader, rest *Unit) (*cells.Records, error) {
+	u := *rest
+	u.Hi = min(u.Hi, u.Lo+batchBytes+2*RecordBytesMax) // the last record, and what tells that it ends
+	if err := t.read(l, &u); err != nil {
+		return nil, err
 	}
 	s := t.dialect.syntax()
 	l.at, l.on = l.at[:0], l.on[:0]
 	l.dec.reset()
 	var broken []fault.Record
-	i, line, err := t.passOver(l, u)
-	if err != nil {
-		return err
+	i, line := 0, 0
+	valid := s.takes(l.buf) // one check of the batch is faster than one of each record
+	rows := cmp.Or(t.batchRows, math.MaxInt)
+	if u.excerpt {
+		rows = min(rows, u.Records)
 	}
-	valid := s.takes(l.buf) // one check of the unit is faster than one of each record
-	for i < len(l.buf) && (!u.excerpt || len(l.at) < u.Records) {
-		size, torn := t.sizeAt(l, u, i)
-		if size < 0 {
-			return fmt.Errorf("%s: %w", t.Path, fault.ErrChanged)
+	for i < min(len(l.buf), batchBytes) && len(l.at) < rows {
+		size, torn := t.sizeAt(l, &u, i)
+		if size <= 0 {
+			return nil, fmt.Errorf("%s: %w", t.Path, fault.ErrChanged)
 		}
 		record := l.buf[i : i+size]
-		if !s.skips(record) {
-			if !valid && !s.takes(record) {
-				return notUTF8(t.Path, u.Line+line)
-			}
+		switch {
+		case s.skips(record):
+		case rest.first > 0:
+			rest.first--
+		case !valid && !s.takes(record):
+			return nil, notUTF8(t.Path, u.Line+line)
+		default:
 			col, msg := l.dec.add(s.trim(record))
 			if torn {
 				col, msg = -1, "a quote is never closed"
@@ -183,20 +212,23 @@ func (t *textFile) Load(ctx context.Context, u *Unit, consume func(*cells.Record
 		i += size
 		line += s.lines(record)
 	}
-	if len(l.at) != u.Records {
-		return fmt.Errorf("%s: %w", t.Path, fault.ErrChanged)
+	rest.Lo += int64(i)
+	rest.Line += line
+	rest.Records -= len(l.at)
+	if rest.text != nil {
+		rest.text = rest.text[i:]
 	}
 	r := l.dec.finish()
 	r.Broken = broken
 	r.At = func(row, col int) fault.InputError {
 		i := int(l.at[row])
 		where := fault.InputError{File: t.Path, Line: u.Line + int(l.on[row])}
-		if size, _ := t.sizeAt(l, u, i); col >= 0 {
+		if size, _ := t.sizeAt(l, &u, i); col >= 0 {
 			where.Column = 1 + l.dec.offset(s.trim(l.buf[i:i+size]), col)
 		}
 		return where
 	}
-	return consume(r)
+	return r, nil
 }
 
 // notUTF8 refuses a whole file for one line. Skipping such lines as bad records would drop just the values with accents.
@@ -208,7 +240,7 @@ func notUTF8(path string, line int) error {
 // read reads the bytes of a unit.
 func (t *textFile) read(l *loader, u *Unit) error {
 	if u.text != nil {
-		l.buf = append(roomForUnit(l.buf, len(u.text)), u.text...)
+		l.buf = append(roomForUnit(l.buf, int(u.Hi-u.Lo)), u.text[:u.Hi-u.Lo]...)
 		return nil
 	}
 	in, err := t.Open()
