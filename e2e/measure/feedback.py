@@ -205,7 +205,7 @@ def harm(t: Trial, _: argparse.Namespace) -> Iterator[Record]:
 
 def cost(t: Trial, _: argparse.Namespace) -> Iterator[Record]:
     t.train()
-    n, held, requests, rounds = len(t.records), 1_000_000, 1000, 5
+    n, held, requests = len(t.records), 500_000, 4000
 
     def feed(server: Server, first: int, end: int) -> float:
         """Send labels in requests of 100, going round the log, and return how many a CPU second has taken."""
@@ -222,17 +222,20 @@ def cost(t: Trial, _: argparse.Namespace) -> Iterator[Record]:
     bodies = [ranking(last) for last in range(n - 1, n // 2, -100)]
     with t.learning() as server, t.serving("--model=run/artifact") as plain:
         yield {"labels per cpu second, in order": feed(server, 0, n // 100 * 100)}
-        spent = {server: 0.0, plain: 0.0}
-        for one in [server, plain] * rounds:
-            before = one.cpu_seconds()
+        for _round in ("warming up", "measured"):  # the first use of memory costs more than the requests
+            before = {one: one.cpu_seconds() for one in (server, plain)}
             for i in range(requests):
-                one.ask("predict", bodies[i % len(bodies)])
-            spent[one] += one.cpu_seconds() - before
+                for one in before:  # in turns, so that both meet the same load of the machine
+                    one.ask("predict", bodies[i % len(bodies)])
+        spent = {one: one.cpu_seconds() - before[one] for one in before}
         yield {
-            "cpu µs of a request": round(1e6 * spent[plain] / requests / rounds),
+            "cpu µs of a request": round(1e6 * spent[plain] / requests),
             "times that with feedback": round(spent[server] / spent[plain], 3),
         }
-        yield {"labels per cpu second, out of order, up to a million": feed(server, n, n + held), "peak MB": server.peak_megabytes()}
+        yield {
+            "labels per cpu second, out of order, beyond the most that it keeps": feed(server, n, n + held),
+            "peak MB": server.peak_megabytes(),
+        }
         server.close()
         server.start()
         yield {"cpu seconds of a restart": server.cpu_seconds(), "peak MB": server.peak_megabytes()}

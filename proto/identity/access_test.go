@@ -17,7 +17,7 @@ import (
 // adds a method says here who may call it.
 // Fault H10: unknown methods, or methods without a rule.
 func TestEveryMethodHasARule(t *testing.T) {
-	known := map[string]bool{"/metrics": true, "/logs": true, "/page": true, "/v1/events": true, Rollback: true}
+	known := map[string]bool{"/metrics": true, "/logs": true, "/page": true, "/v1/events": true, "/v1/feedback": true, Rollback: true}
 	for _, name := range []string{"ModelConfig", "ModelStatistics", "ModelStreamInfer", "RepositoryIndex"} {
 		known[tritonCalls+name] = true
 	}

@@ -21,6 +21,7 @@ var wallClock = map[string]string{
 	"worker/report/jobtest/":          "a moment that tests have fixed",
 	"cmd/internal/process/expiry.go":  "when a certificate ends, shown",
 	"proto/job/timespan/period.go":    "dates in the names of files, not the clock",
+	"proto/job/feedback.go":           "times in the names of files, not the clock",
 	"worker/publish/history/enter.go": "times in the data, and when a model was trained, shown",
 	"cmd/internal/serve/usage.go":     "when a model last answered, for Triton's statistics",
 	"cmd/internal/schema/column.go":   "a time in the data, not the clock",
