@@ -92,6 +92,10 @@ func recogniseColumns(ctx context.Context, f source.File, d job.Data, line strin
 	var found peeked
 	var why error // the records cannot be cut at a delimiter that they have
 	for _, delimiter := range candidates {
+		guessesSpaces := delimiter == " " && len(candidates) > 1
+		if guessesSpaces && (found.width() > 1 || why != nil) {
+			break
+		}
 		for _, q := range quotes {
 			try := d
 			try.Format, try.Delimiter, try.Quotes = job.FormatCSV, delimiter, q
@@ -105,7 +109,7 @@ func recogniseColumns(ctx context.Context, f source.File, d job.Data, line strin
 				return d, err
 			}
 			if err != nil || len(p.rows) == 0 || 10*p.broken > len(p.rows) {
-				if why == nil && (strings.Contains(line, delimiter) || len(candidates) == 1) {
+				if why == nil && !guessesSpaces && (strings.Contains(line, delimiter) || len(candidates) == 1) {
 					why = cmp.Or(err, p.first)
 				}
 				continue

@@ -28,6 +28,8 @@ type csvDialect struct {
 	hint string
 	// titles says that a title may be above the header, and auto that the file tells what its quotes mean.
 	titles, auto bool
+	// fitted says that the header has another width than the records: it lacks a name for row names, or is padded with spaces.
+	fitted bool
 	// commas says for each column of the record batch whether its numbers have decimal commas, or is nil.
 	commas []bool
 }
@@ -106,6 +108,7 @@ type csvDecoder struct {
 	rows    int
 	scratch []byte // an unquoted field
 	number  []byte // one with a decimal point
+	aligned []byte // a record without its padding
 	plain   plainRecords
 }
 
@@ -122,6 +125,10 @@ func (c *csvDecoder) reset() {
 func (c *csvDecoder) add(record []byte) (col int, msg string) {
 	c.rows++
 	col = -1
+	if c.d.syn.delim == ' ' && c.d.titles && c.d.padded(record) {
+		c.aligned = c.d.unpadded(c.aligned[:0], record)
+		record = c.aligned
+	}
 	n, quoted := 0, c.d.syn.quotes && bytes.IndexByte(record, '"') >= 0
 	if !quoted && c.d.commas == nil && len(record) < plainBytes && bytes.Count(record, []byte{c.d.syn.delim})+1 == len(c.d.slots) {
 		if full := c.plain.add(record, c.d.syn.delim); full {

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 )
 
@@ -54,10 +53,7 @@ func (t *textFile) skipTitle(in input, c *csvDialect) error {
 		return len(r.values) == width && (r.filled == full || r.filled == full-1 && r.values[0] == "") // pandas does not name its index
 	})
 	if at <= 0 || at == len(rows)-1 || slices.ContainsFunc(rows[at+1:], func(r row) bool { return len(r.values) == 1 }) ||
-		slices.ContainsFunc(rows[at].values, func(v string) bool {
-			_, err := decimal.Parse(strings.TrimSpace(v), 64)
-			return err == nil
-		}) {
+		slices.ContainsFunc(rows[at].values, isNumber) {
 		return nil
 	}
 	t.note(fault.OddTitle, rows[at].line, 1)
@@ -65,11 +61,12 @@ func (t *textFile) skipTitle(in input, c *csvDialect) error {
 	return nil
 }
 
-// Titled reports whether the header of a CSV or TSV file is below a title.
+// Titled reports whether a CSV or TSV file has a header that cannot be read as a record: it is below a title, or has another width.
 func Titled(f File, d job.Data) bool {
 	d.Header = nil
 	src, err := openCSV(f, d, nil)
-	return err == nil && src.(*textFile).seen[fault.OddTitle].Count > 0
+	t, ok := src.(*textFile)
+	return err == nil && ok && (t.seen[fault.OddTitle].Count > 0 || t.dialect.(*csvDialect).fitted)
 }
 
 // findQuotes decides what quotes mean in a file with job.QuotesAuto. pandas and DuckDB quote the values of a TSV file

@@ -71,16 +71,18 @@ func (t *textFile) readHeader(c *csvDialect, header bool) error {
 	if msg != "" {
 		return &fault.InputError{File: t.Path, Line: line, Msg: msg}
 	}
+	if header {
+		t.start, t.line = w.pos, w.line
+		c.syn.header = bytes.Clone(text)
+		text = c.syn.header // the walker reuses its memory
+		values = c.namesOf(values, w)
+	}
 	c.syn.single = len(values) == 1
 	for i, v := range values {
 		if !header {
 			v = strconv.Itoa(i)
 		}
 		c.names = append(c.names, v)
-	}
-	if header {
-		t.start, t.line = w.pos, w.line
-		c.syn.header = bytes.Clone(c.syn.trim(record))
 	}
 	if c.hint = otherDelimiter(text, c.syn.delim); c.hint == "" {
 		c.hint = titled(values)

@@ -8,8 +8,8 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
 
-// Delimiters are those that files are tried with.
-var Delimiters = []string{",", "\t", ";", "|"}
+// Delimiters are those that files are tried with. Values have spaces too, so that one comes last.
+var Delimiters = []string{",", "\t", ";", "|", " "}
 
 // Fit returns d with the format of a file, and with the delimiter that finds most of some columns.
 func Fit(f File, d job.Data, columns []string) (job.Data, error) {
@@ -31,6 +31,9 @@ func Fit(f File, d job.Data, columns []string) (job.Data, error) {
 			if delimiter == "\t" {
 				try.Format = job.FormatTSV
 			}
+		}
+		if delimiter == " " && delimiter != d.Delimiter { // any sentence may have one of the names
+			most = max(most, 1)
 		}
 		if names, err := ColumnNames(f, try); err == nil && countFound(names, columns) > most {
 			best = try
