@@ -110,6 +110,7 @@ var settings = map[string]setting{
 	"spec.data.logged":               {writer: byFathom},
 	"spec.data.max_bad_records":      {},
 	"spec.data.missing":              {effect: "other values count as missing, and records with them get other scores"},
+	"spec.data.missing_is_negative":  {effect: otherTarget},
 	"spec.data.negative_rate":        {}, // see keepCalibration
 	"spec.data.order":                {},
 	"spec.data.positive_label":       {effect: otherTarget},

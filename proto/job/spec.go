@@ -143,6 +143,8 @@ type Data struct {
 	// PositiveLabel is the text of the label that is 1; every other one is 0. Empty:
 	// labels are 0 and 1, or -1 and 1.
 	PositiveLabel string `json:"positive_label,omitempty"`
+	// MissingIsNegative lists the columns of binary labels in which a missing value is a negative.
+	MissingIsNegative []string `json:"missing_is_negative,omitempty"`
 	// Fields lists the fields of the model in order. For libffm and libsvm a
 	// field's column is the number of the libffm field (libsvm: see docs).
 	Fields []Field `json:"fields,omitempty"`

@@ -82,3 +82,35 @@ func TestAMissingTextWithAnUnderscoreIsNoNumber(t *testing.T) {
 	d.Missing = []string{"1_0"}
 	wantAges(t, all(t, mustOpen(t, "label,age\n0,1_0\n1,10\n0,2_000\n", d), "train"), math.NaN(), 10, 2000)
 }
+
+func TestMissingLabelsMayBeNegatives(t *testing.T) {
+	const text = "at,click,buy\n9:30,1,\n1:45 PM,,1\n13:45:10,NULL,\n00:00,0,0\n"
+	for name, c := range map[string]struct {
+		data job.Data
+		want string
+	}{
+		"label":          {job.Data{Label: "click"}, "[1 0 0 0] []"},
+		"positive label": {job.Data{Label: "click", PositiveLabel: "1"}, "[1 0 0 0] []"},
+		"condition":      {job.Data{Label: "click", PositiveLabel: "> 0"}, "[1 0 0 0] []"},
+		"tasks":          {job.Data{Tasks: []job.Task{{Name: "click"}, {Name: "buy"}}}, "[1 0 0 0] [1 NaN 0 1 0 NaN 0 0]"},
+	} {
+		d := c.data
+		d.Root, d.Format, d.Rules, d.Train = t.TempDir(), job.FormatCSV, job.RulesDefault, []string{"a"}
+		d.Fields, d.MissingIsNegative = []job.Field{{Name: "at", Type: "numeric"}}, []string{"click"}
+		if err := os.WriteFile(filepath.Join(d.Root, "a"), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s, err := Open(t.Context(), d, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		train, _ := s.Split("train")
+		var b Batch
+		if err := errors.Join(train.Read(t.Context(), &b, 0, 4), s.Close()); err != nil {
+			t.Fatal(name, err)
+		}
+		if got := fmt.Sprint(b.Labels, b.Targets); got != c.want {
+			t.Errorf("%s: the labels are %s, want %s", name, got, c.want)
+		}
+	}
+}

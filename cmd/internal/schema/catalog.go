@@ -107,7 +107,7 @@ func (d *Draft) findItemFields(ctx context.Context, logged *column, types map[st
 	}
 	for _, name := range slices.Sorted(maps.Keys(types)) {
 		if columnNamed(columns, name) == nil || types[name] == typeBoth || types[name] == typeTime {
-			return fault.Input(fmt.Errorf("--type %s: with an event log, it makes a column of the catalog numeric, categorical or text, or drops it", name))
+			return fault.Input(fmt.Errorf("--type %s: with an event log, it makes a column of the catalog numeric, categorical, text or a list, or drops it", name))
 		}
 	}
 	d.findAmounts(columns, types, func(c *column) bool { return c == id.of })
@@ -135,7 +135,7 @@ func (f field) ofItems() field {
 	tagged := 5*len(slices.DeleteFunc(c.values(), func(t string) bool { return !strings.Contains(t, "|") })) > len(c.counts)
 	switch {
 	case f.given && f.left || c.unusable != "" || c.name == "":
-	case f.Type == typeText && f.given:
+	case f.given && (f.Type == typeText || f.Separator != ""):
 	case c.lists() && !c.every(func(t string) bool { return !strings.Contains(t, "{") }):
 		return f.leave("objects, or lists with weights")
 	case c.lists() || f.Type == typeNumeric:

@@ -224,7 +224,7 @@ func (c *chooser) settleNumbers(singles []candidate) []candidate {
 	for k, one := range singles {
 		i := one.of[0]
 		f := c.fields[i]
-		if f.Type != typeNumeric || f.given || !f.of.numeric() || f.of.rounded() || f.Until != "" {
+		if f.Type != typeNumeric || f.given || f.settled || !f.of.numeric() || f.of.rounded() || f.Until != "" {
 			continue
 		}
 		exact := c.s.categories(f)
@@ -240,6 +240,8 @@ func (c *chooser) settleNumbers(singles []candidate) []candidate {
 		category := candidate{coded: exact, of: one.of, gain: one.gain + gain, rated: c.rated(exact)}
 		switch {
 		case f.unsure && !trend && f.of.hint() != amountHint && (adds && f.beatsBins || silent || own && !binned && !f.of.levels(c.s).counted()):
+			c.fields[i], singles[k] = f.asCategory(), category
+		case f.of.whole && f.of.hint() == idHint && adds && gain > one.gain: // both fields would do as well
 			c.fields[i], singles[k] = f.asCategory(), category
 		case adds && binned && gain > c.gainMin && (f.of.whole || gain > one.gain):
 			category.of = []int{len(c.fields)}

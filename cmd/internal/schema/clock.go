@@ -104,23 +104,7 @@ func (c *clock) objection(columns []*column, skip func(*column) bool) string {
 
 // belongsTo reports whether the time is a property of an id that recurs, as the day on which a user has signed up.
 func (c *clock) belongsTo(id *column) bool {
-	if len(id.counts) < 3 || id.numeric() && !id.whole || id.named(occasions...) || id.isTime() {
-		return false
-	}
-	first := slices.Repeat([]int32{-1}, len(id.distinct))
-	again, differing := 0, 0
-	for r, code := range id.codes {
-		switch {
-		case id.texts[r] == "" || c.texts[r] == "":
-		case first[code] < 0:
-			first[code] = c.codes[r]
-		default:
-			if again++; first[code] != c.codes[r] {
-				differing++
-			}
-		}
-	}
-	if again < max(often, len(c.texts)/10) || 50*differing > again {
+	if len(id.counts) < 3 || id.numeric() && !id.whole || id.named(occasions...) || id.isTime() || !c.determinedBy(id) {
 		return false
 	}
 	// An id that only ever comes in one run is an occasion, whatever it is called.

@@ -219,13 +219,14 @@ func (c *column) findOddMissing() {
 	c.markMissing(c.odd)
 }
 
-// findOddDates takes a few stray texts among dates for missing values.
+// findOddDates takes a few stray texts among dates, or among times of day, for missing values.
 func (c *column) findOddDates() {
-	if c.numeric() || !c.nearlyAll(date.MatchString) {
+	isTime := func(t string) bool { return date.MatchString(t) || clockTime.MatchString(t) }
+	if c.numeric() || !c.nearlyAll(isTime) {
 		return
 	}
 	// A number would be missing in all other columns too.
-	strays := slices.DeleteFunc(slices.Clone(c.distinct), func(t string) bool { return t == "" || date.MatchString(t) || dateLike(t) || !math.IsNaN(number(t)) })
+	strays := slices.DeleteFunc(slices.Clone(c.distinct), func(t string) bool { return t == "" || isTime(t) || dateLike(t) || !math.IsNaN(number(t)) })
 	if len(strays) > 0 && len(strays) <= straysMax {
 		c.odd, c.strays = strays, strays
 		c.markMissing(strays)
@@ -260,6 +261,26 @@ func (c *column) values() []string {
 func (c *column) unique() bool {
 	times := max(1, float64(c.records)/float64(len(c.texts)))
 	return c.present >= enough && 20*times*float64(c.present-len(c.counts)) < float64(c.present)
+}
+
+// determinedBy reports whether the values of an id recur, nearly always with the same value of the column.
+func (c *column) determinedBy(id *column) bool {
+	first := slices.Repeat([]int32{-1}, len(id.distinct))
+	again, differing := 0, 0
+	for r, code := range id.codes {
+		switch {
+		case 50*differing > len(id.codes):
+			return false
+		case id.texts[r] == "" || c.texts[r] == "":
+		case first[code] < 0:
+			first[code] = c.codes[r]
+		default:
+			if again++; first[code] != c.codes[r] {
+				differing++
+			}
+		}
+	}
+	return again >= max(often, len(c.texts)/10) && 50*differing <= again
 }
 
 // number returns the number in a text, or NaN.

@@ -134,7 +134,7 @@ func (c *column) container(given bool) *container {
 		return c.held
 	}
 	c.held = &container{}
-	if c.numeric() || c.present == 0 || c.isTime() {
+	if c.numeric() || c.present == 0 || c.isTime() || c.isTimeOfDay() {
 		return c.held
 	}
 	isMap := c.shareLike(mapLike) > 0.2 && c.shareLike(timeOfDay) < 0.1

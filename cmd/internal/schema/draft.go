@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/dataset/preview"
@@ -116,7 +117,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	}
 	d.findDates(columns)
 	for _, c := range columns {
-		c.time = o.Types[c.name] == typeTime
+		c.time = o.Types[c.name] == typeTime && !c.isTimeOfDay()
 	}
 	if err := d.findLabel(columns, tables, o); err != nil {
 		return nil, fmt.Errorf("%w%s", err, cause(t, o))
@@ -199,6 +200,12 @@ func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err erro
 		if l.joined {
 			return fmt.Errorf("the label %q is in a side table, which gives only features: join that table to the records beforehand", l.name)
 		}
+		if listed := slices.Contains(d.data.MissingIsNegative, l.name); listed && l.task.Type == model.Binary {
+			l.filled = true
+			l.fillNegatives()
+		} else if l.filled {
+			d.data.MissingIsNegative = append(d.data.MissingIsNegative, l.name)
+		}
 		d.labels, o.Positive = append(d.labels, l), ""
 	}
 	d.label = d.labels[0]
@@ -235,6 +242,7 @@ func (d *Draft) findFields(columns []*column, t *preview.Table, o Options, s *sa
 			s.effects(c)
 		}
 	})
+	s.columns = slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return d.isLabel(c) || o.Types[c.name] == typeDrop })
 	group := columnNamed(columns, d.data.Group)
 	spare := spareTimes(columns, t, columnNamed(columns, d.clock))
 	for _, c := range columns {
@@ -329,6 +337,10 @@ func (d *Draft) validationColumns(t *preview.Table) []*column {
 		keepRecords(columns, func(r int) bool { return weightOf(w.texts[r]) != 0 })
 	}
 	for i, c := range columns {
+		if slices.Contains(d.data.MissingIsNegative, c.name) {
+			c.markMissing([]string{"NA"})
+			c.fillNegatives()
+		}
 		columns[i] = cmp.Or(c.asDates(d.data.DateOrder), c)
 	}
 	return columns
@@ -353,6 +365,8 @@ func (d *Draft) clockOf(columns, later []*column, o Options) (*column, error) {
 		return nil, nil
 	case c == nil:
 		return nil, fmt.Errorf("--clock: there is no column %q; the columns are %s", name, names(columns))
+	case c.isTimeOfDay():
+		return nil, fmt.Errorf("--clock: the column %q has times of day, which do not order the records of several days: name the column with the date", name)
 	case !c.numeric() && !c.isTime():
 		return nil, fmt.Errorf("--clock: the column %q has the value %.40q, which is no number, date or time", name, cmp.Or(c.failing(dateLike), c.notNumber()))
 	default:

@@ -174,7 +174,7 @@ func proposeEvents(ctx context.Context, t *preview.Table, o Options) (_ *Draft, 
 	d.data.Events, err = d.findEvents(columns, o.Columns)
 	if !o.Events {
 		label, _, candidates := guessLabel(columns)
-		labelled := label != nil || slices.ContainsFunc(candidates, (*column).flag)
+		labelled := label != nil && len(label.counts) > 1 || slices.ContainsFunc(candidates, (*column).flag)
 		if err != nil || labelled || d.data.Events.Time == "" && len(columns) > untimedColumns {
 			return nil, err == nil, nil
 		}

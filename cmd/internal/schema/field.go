@@ -21,6 +21,8 @@ type field struct {
 	unsure, beatsBins bool
 	// given marks a field whose type the user has named.
 	given bool
+	// settled marks a number whose single values another field knows already.
+	settled bool
 	// free marks a text that stays only if its words help.
 	free bool
 	// dense marks a cross whose values are frequent enough to be learned in a part of the time.
@@ -44,12 +46,13 @@ const (
 	typeBoth        = "both"
 	typeTime        = "time"
 	typeText        = job.TypeText
+	typeList        = "list"
 	typeDrop        = "drop"
 )
 
-// Types lists the values of Options.Types.
+// Types lists the values of Options.Types. A colon and a separator may follow the type list.
 func Types() []string {
-	return []string{typeNumeric, typeCategorical, typeBoth, typeTime, typeText, typeDrop}
+	return []string{typeNumeric, typeCategorical, typeBoth, typeTime, typeText, typeList, typeDrop}
 }
 
 // leave returns the field as one that is left out.
@@ -146,8 +149,10 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 		f = d.asLists(f)
 	case c.isTime():
 		return d.timeFields(f, s), nil
+	case c.isTimeOfDay():
+		return d.tryTimeOfDay(f, s), nil
 	case !c.numeric():
-		f = c.textField(f)
+		f = c.textField(f).tryLists(s)
 		if (f.Separator != "" || f.Type == typeText) && c.nearlyAll(inBrackets) {
 			const why = "its values, such as %.40q, are in brackets, but are no lists or objects that can be read: write them as JSON, or as columns"
 			f = d.leaveUnread(field{Name: c.name, of: c}, fmt.Sprintf(why, c.values()[0]))
@@ -161,7 +166,7 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 	case different <= 2:
 		f = f.asCategory()
 	case c.whole:
-		f = c.wholeField(f, s)
+		return d.tryNumber(c.wholeField(f, s), s), nil
 	default:
 		f = f.asNumber()
 	}
@@ -182,13 +187,17 @@ func (d *Draft) askOfUnread(c *column, finding string) {
 // givenFields makes fields of the type that the user has named.
 func (d *Draft) givenFields(f field, kind string, s *sample) ([]field, error) {
 	c := f.of
+	kind, separator, _ := strings.Cut(kind, ":")
 	switch {
 	case kind == typeNumeric && c.container(true).size > 0:
 		return d.addVector(c), nil
 	case kind == typeText:
 		return []field{f.asText()}, nil
-	case kind == typeCategorical && c.lists():
+	case (kind == typeCategorical || kind == typeList && separator == "") && c.lists():
 		return []field{d.asLists(f)}, nil
+	case kind == typeList:
+		f, err := f.givenList(separator, s)
+		return []field{f}, err
 	case kind == typeCategorical:
 		f.why = "by --type"
 		return []field{f}, nil
@@ -199,7 +208,7 @@ func (d *Draft) givenFields(f field, kind string, s *sample) ([]field, error) {
 			return nil, fmt.Errorf("--type: column %q has the value %.40q, which is no date or time", c.name, t)
 		}
 		return d.timeFields(f, s), nil
-	case !c.numeric() && !c.isTime() && c.present > 0:
+	case !c.numeric() && !c.isTime() && !c.isTimeOfDay() && c.present > 0:
 		return nil, fmt.Errorf("--type: column %q has the value %.40q, which is no number: correct it, or make the column categorical", c.name, c.notNumber())
 	}
 	f = f.asNumber()
@@ -226,14 +235,14 @@ func (c *column) notNumber() string {
 // textField decides what becomes of a column that has other texts than numbers.
 func (c *column) textField(f field) field {
 	separator := ""
-	if !c.unique() || historyName.MatchString(c.name) {
+	if !c.unique() || historyName.MatchString(c.name) { // a history may matter only together with the item, which tryLists cannot see
 		separator = c.separator()
 	}
 	switch {
 	case separator == " " && c.punctuated():
 		f = f.asText()
 	case separator != "":
-		f.Separator, f.why = separator, "several values in a record"
+		f = f.asList(separator)
 	case 2*len(c.counts) > c.present && len(c.counts) > rateValues && c.hint() != idHint && c.prose():
 		f = f.asText()
 		f.free = true
@@ -291,25 +300,4 @@ func dateLike(text string) bool {
 		iso, _ := dataset.SortableDate(text, order)
 		return iso != ""
 	})
-}
-
-// separator finds what cuts texts into values that recur more than the texts do.
-func (c *column) separator() string {
-	for _, s := range []string{"|", ";", ",", " "} {
-		items, split, with := map[string]bool{}, 0, 0
-		for t := range c.counts {
-			if !strings.Contains(t, s) {
-				continue
-			}
-			with++
-			for v := range strings.SplitSeq(t, s) {
-				items[strings.TrimSpace(v)] = true
-				split++
-			}
-		}
-		if 5*with >= len(c.counts) && with >= 5 && 2*len(items) < with && 3*len(items) < split {
-			return s
-		}
-	}
-	return ""
 }

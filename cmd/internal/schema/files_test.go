@@ -22,6 +22,14 @@ func lines(header string, row func(i int) string) string {
 	return header + b.String()
 }
 
+// withRowNames returns a file whose records have their number, a label and a user.
+func withRowNames(header, format string) string {
+	for i := range 200 {
+		header += "\n" + fmt.Sprintf(format, i+1, i%3/2, i%5)
+	}
+	return header
+}
+
 // TestJobsRunFromAnotherDirectory drafts jobs for files as programs write them, and opens their data.
 func TestJobsRunFromAnotherDirectory(t *testing.T) {
 	if err := dataset.SetCache(t.TempDir()); err != nil {
@@ -52,8 +60,16 @@ func TestJobsRunFromAnotherDirectory(t *testing.T) {
 		"JSON": {text: events.String(), want: []string{"format: jsonl", "{name: device.os}", "{name: history.item}", "{name: likes, weights: plain, pooling: sum}  # lists of values with weights",
 			`{name: vector.0, column: vector, key: "0"`, "left out: history.at: lists of times"}},
 		"double colons": {text: lines("", func(i int) string { return "::u::x" }), want: []string{`error: `, `separated by "::"`}},
-		"spaces":        {text: lines("label user\n", func(i int) string { return fmt.Sprint(" u", i%5) }), want: []string{"error: ", "no delimiter was found"}},
-		"ragged":        {text: lines("label,user\n", func(i int) string { return user(i) + strings.Repeat(",x", i%2) }), want: []string{"error: ", "data:3: the record has 3 columns, want 2"}},
+		"spaces":        {text: lines("label user\n", func(i int) string { return fmt.Sprint(" u", i%5) }), want: []string{`delimiter: " "`, "{name: user}  # 5 "}},
+		"aligned": {text: lines("label   user  city\n", func(i int) string { return fmt.Sprintf(` %6d "New York %d" `, 1<<(i%5*3), i%2) }),
+			want: []string{`delimiter: " "`, "{name: user}  # 5 ", "{name: city}  # 2 "}},
+		"gaps between spaces": {text: lines("label user city\n", func(i int) string { return []string{"  c1", " u1 c2"}[i%2] }), want: []string{"{name: city}  # 2 "}},
+		"row names":           {text: withRowNames(`"label" "user"`, `"r%d" %d "u%d"`), want: []string{"label: label", "{name: user}  # 5 "}},
+		"row numbers":         {text: withRowNames("label\tuser", "%d\t%d\tu%d"), want: []string{"label: label", "{name: user}  # 5 "}},
+		"no row names":        {text: withRowNames("n,label,user", "%d,%d,u%d,"), want: []string{"error: ", "the record has 4 columns, want 3"}},
+		"a name is lacking":   {text: withRowNames("id,label", "%d,%d,u%d"), want: []string{"error: ", "the record has 3 columns, want 2"}},
+		"unknown delimiter":   {text: lines("label~user\n", func(i int) string { return fmt.Sprint("~u", i%5) }), want: []string{"error: ", "no delimiter was found"}},
+		"ragged":              {text: lines("label,user\n", func(i int) string { return user(i) + strings.Repeat(",x", i%2) }), want: []string{"error: ", "data:3: the record has 3 columns, want 2"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())

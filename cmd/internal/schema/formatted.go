@@ -41,7 +41,7 @@ func (c *column) asAmounts(points bool) *column {
 			break
 		}
 	}
-	if unit == "" && !c.nearlyAll(grouped.MatchString) {
+	if unit == "" && (!c.nearlyAll(grouped.MatchString) || c.listsNumbers()) {
 		return c
 	}
 	// Dollars and pounds always have decimal points. Otherwise one amount such as 12.5 must show that.

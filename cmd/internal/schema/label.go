@@ -18,6 +18,7 @@ type label struct {
 	*column
 	positive string // job.Data.PositiveLabel
 	guessed  bool   // other values could be meant as well
+	filled   bool   // its missing values are negatives, and have been replaced
 	why      string
 	share    float64 // of the positive records
 	task     job.Task
@@ -35,8 +36,6 @@ var (
 	ratings       = []string{"rating", "stars"}
 	// attributes have two values and are hardly ever predicted.
 	attributes = strings.Fields(`sex gender male female married weekend isweekend holiday mobile member premium`)
-	// yes are the words of a positive label that has to be named.
-	yes = []string{"yes", "y", "t", "true", "clicked", "click", "positive", "pos", "converted", "bought", "good"}
 )
 
 // classesMax is the most values of a column that is proposed as the label.
@@ -85,7 +84,8 @@ const byName = "by its name"
 func guessLabel(columns []*column) (found *column, why string, candidates []*column) {
 	having := func(test func(*column) bool) []*column {
 		return slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
-			return len(c.counts) < 2 || strings.HasPrefix(c.name, request.AnsweredPrefix) || !test(c)
+			return len(c.counts) < 2 && !(c.onlyPositives() && c.called(slices.Concat(labelNames, outcomes))) ||
+				strings.HasPrefix(c.name, request.AnsweredPrefix) || !test(c)
 		})
 	}
 	for _, name := range labelNames {
@@ -177,27 +177,27 @@ func (c *column) examples() string {
 // newLabel finds out what is positive, unless the user has said it.
 func newLabel(c *column, why, positive, kind string) (_ *label, err error) {
 	l := &label{column: c, why: why, positive: positive}
-	if positive == "" && kind != typeNumeric {
+	if kind == "" {
+		l.takeMissingForNegatives()
+	}
+	if l.positive == "" && kind != typeNumeric {
 		c.spellClasses(kind)
 	}
 	values := c.values()
-	switch l.task.Type, err = c.typeOf(kind, positive); {
+	switch l.task.Type, err = c.typeOf(kind, l.positive); {
 	case len(values) < 2:
 		return nil, fmt.Errorf("column %q cannot be the label: in the records looked at it is always %s", c.name, append(values, "missing")[0])
 	case err != nil:
 		return nil, err
 	case l.task.Type != model.Binary:
 		return l.asTask(), nil
-	case positive != "", c.binary():
+	case l.positive != "", c.binary():
 	case c.numeric():
-		l.positive, l.guessed = c.bound(), true
+		l.positive, l.guessed = c.bound(), len(values) > 2 || c.min != 0
+	case c.positiveOfTwo() != "":
+		l.positive = c.positiveOfTwo()
 	default:
-		l.positive, l.guessed = values[1], true // the rarer one
-		for _, v := range values {
-			if slices.Contains(yes, strings.ToLower(v)) {
-				l.positive, l.guessed = v, false
-			}
-		}
+		l.positive, l.guessed = values[1], true
 	}
 	if dataset.Condition(l.positive) != nil && c.counts[l.positive] > 0 {
 		l.positive = "= " + l.positive
@@ -228,10 +228,10 @@ func (l *label) test() func(string) bool {
 	return func(t string) bool { return t == text || t == text+".0" && l.numeric() }
 }
 
-// bound is from which number on a label is positive: above 0 for counts, else what comes
+// bound is from which number on a label is positive: above 0 for counts and signs, else what comes
 // nearest to half of the records.
 func (c *column) bound() string {
-	if c.mostlyZero() {
+	if c.mostlyZero() || c.min < 0 && c.max > 0 {
 		return "> 0"
 	}
 	values := c.values()
@@ -276,12 +276,13 @@ func (d *Draft) checkLabel(l *label, typed bool) {
 		if d.hasTasks() {
 			d.tell("%s; its task skips them", found)
 		} else {
-			d.warn("%s; remove them, or set max_bad_records", found)
+			d.warn("%s; remove them, set max_bad_records, or list the column in missing_is_negative", found)
 		}
 	}
 	if typed {
 		return
 	}
+	d.askOfPositives(l)
 	if d.checkClasses(l); l.regression() {
 		d.checkAmounts(l)
 	}

@@ -111,8 +111,10 @@ func (d *Draft) askOfLeaks(columns []*column, types map[string]string) {
 		case f.left || f.Unused || f.of == nil || f.ScoringValue != "":
 		case f.Until != "":
 			ask(f.of.between[0], typeTime)
-		case f.of.isTime():
+		case f.of.isTime() || f.of.isTimeOfDay():
 			ask(f.of, typeTime)
+		case f.Separator != "":
+			ask(f.of, typeList)
 		default:
 			ask(f.of, cmp.Or(f.Type, typeCategorical))
 		}

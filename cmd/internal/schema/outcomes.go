@@ -109,7 +109,6 @@ func (d *Draft) isFree(c *column) bool {
 // outcomeOf returns nil unless the values of a column tell the positive events from the others.
 func outcomeOf(c *column) *outcome {
 	values := c.values()
-	isYes := func(text string) bool { return number(text) > 0 || slices.Contains(yes, strings.ToLower(text)) }
 	isChoice := func(text string) bool { return proposedWeight(text) == 1 && !slices.Contains(missing, text) }
 	switch yeses := len(slices.DeleteFunc(slices.Clone(values), func(v string) bool { return !isYes(v) })); {
 	case len(values) == 1 && yeses == 1 && c.present < len(c.texts): // as after a left join with the clicks
@@ -120,6 +119,9 @@ func outcomeOf(c *column) *outcome {
 		return &outcome{column: c, positive: isYes}
 	case c.numeric():
 		return nil
+	case len(values) == 2 && c.positiveOfTwo() != "":
+		positive := c.positiveOfTwo()
+		return &outcome{column: c, positive: func(text string) bool { return text == positive }}
 	case slices.ContainsFunc(values, isChoice) && slices.ContainsFunc(values, func(v string) bool { return !isChoice(v) }):
 		return &outcome{column: c, positive: isChoice}
 	case len(values) == 2:

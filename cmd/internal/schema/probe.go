@@ -143,7 +143,7 @@ func (p *probe) clueOf(c *column) clue {
 	const bins = 128
 	one := clue{column: c, time: c.time || c.isTime(), words: pick(c.texts, p.rows), cells: c.at(p.rows), order: upTo(len(p.rows))}
 	one.unexplained = p.byValue(one.cells, one.order)
-	if c.numeric() || one.time {
+	if c.numeric() || one.time || c.isTimeOfDay() {
 		one.amounts = mapped(c, p.rows, c.amount)
 		one.order = ascending(one.amounts)
 		one.unexplained = min(one.unexplained, p.byOrder(func(i int) float64 { return one.amounts[i] }))

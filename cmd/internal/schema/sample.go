@@ -13,12 +13,15 @@ const sampleRecords = 200_000
 type sample struct {
 	rows    []int // in the columns
 	targets []*target
-	group   *column // whose values the holdout keeps whole, or nil
-	records int64   // about how many the training files have
-	clock   *column // by which the validation records are newer than these, or nil
-	now     *column // until which the ages of other times are counted, or nil
+	columns []*column // that may become fields
+	group   *column   // whose values the holdout keeps whole, or nil
+	records int64     // about how many the training files have
+	clock   *column   // by which the validation records are newer than these, or nil
+	now     *column   // until which the ages of other times are counted, or nil
 	// valid has the columns of the validation records by name. It is empty if those are held out at random.
 	valid map[string]*column
+	// constant is the result of the method alone.
+	constant *additive
 	// These keep the results of the methods categories, codedNumbers, column.levels and effects.
 	coded    memo[reading, coded]
 	amounts  memo[*column, codedNumbers]
@@ -32,6 +35,9 @@ func (s *sample) clockName() string {
 	}
 	return s.clock.name
 }
+
+// partial reports whether the files have far more records than a column.
+func (s *sample) partial(c *column) bool { return s.records > 2*int64(len(c.texts)) }
 
 // reading is what the categories of a field depend on.
 type reading struct {

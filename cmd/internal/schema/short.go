@@ -88,7 +88,8 @@ func optionsOf(given job.Data) Options {
 	o := Options{Label: given.Label, Positive: given.PositiveLabel, Events: given.Events != nil || len(given.Catalog) > 0, Columns: map[string]string{}}
 	o.Data = job.Data{Rules: job.RulesDefault, Train: given.Train, Valid: given.Valid, Test: given.Test, Catalog: given.Catalog,
 		SideTables: given.SideTables, Format: given.Format, Delimiter: given.Delimiter, Header: given.Header, Quotes: given.Quotes, Encoding: given.Encoding,
-		Decimal: given.Decimal, DateOrder: given.DateOrder, Weight: given.Weight, Group: given.Group, Missing: given.Missing}
+		Decimal: given.Decimal, DateOrder: given.DateOrder, Weight: given.Weight, Group: given.Group, Missing: given.Missing,
+		MissingIsNegative: given.MissingIsNegative}
 	for _, f := range given.Fields {
 		o.listed = append(o.listed, cmp.Or(f.Column, f.Name))
 	}

@@ -142,6 +142,9 @@ func (l *label) summary() []string {
 		what += "; positive is " + quote(l.positive)
 	}
 	lines := []string{fmt.Sprintf("%s (%.3g%% of the records)", what, 100*l.share)}
+	if l.filled {
+		lines = append(lines, fmt.Sprintf("the records without a value in %s are its negatives", quote(l.name)))
+	}
 	if l.guessed {
 		lines = append(lines, "which labels are positive is a guess; --positive-label names others")
 	}

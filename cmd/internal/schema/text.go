@@ -18,15 +18,17 @@ const wordsLooked = 64
 // prose reports whether the texts have several words each, which recur in others.
 func (c *column) prose() bool {
 	first := c.distinct[:min(len(c.distinct), 10*enough)]
-	different, words := map[string]bool{}, 0
+	different, words, lettered := map[string]bool{}, 0, 0
 	for _, t := range first {
 		for _, word := range appendFirstWords(nil, t) {
 			different[word] = true
 			words++
+			if !strings.ContainsFunc(word, unicode.IsDigit) {
+				lettered++
+			}
 		}
 	}
-	lettered := slices.ContainsFunc(first, func(t string) bool { return strings.ContainsFunc(t, unicode.IsLetter) })
-	return lettered && 2*words >= 5*len(first) && 3*len(different) < 2*words
+	return 10*lettered > words && 2*words >= 5*len(first) && 3*len(different) < 2*words
 }
 
 // punctuated reports whether splitting at spaces would give many spellings of a word.
@@ -104,7 +106,7 @@ func (f field) asTitle() field {
 // settleTexts leaves out the free texts whose words add nothing to the other fields.
 func (c *chooser) settleTexts() {
 	for i, f := range c.fields {
-		if !f.left && f.free && c.used() > 1 && c.model.listGain(c.s.words(f)) <= c.gainMin {
+		if !f.left && f.free && c.used() > 1 && c.model.listStep(c.s.lists(f)).gain() <= c.gainMin {
 			c.fields[i] = f.leave("free text whose words do not help; --type %s=text keeps it", quote(f.Name))
 		}
 	}
@@ -116,13 +118,13 @@ type lists struct {
 	values        int
 }
 
-// words codes those of a text field.
-func (s *sample) words(f field) lists {
+// lists codes the values of a field with a separator, or the words of a text.
+func (s *sample) lists(f field) lists {
 	all, known := lists{starts: []int32{0}}, map[string]int32{}
 	var words []string
 	values := 0
 	coded := mapped(f.of, s.rows, func(text string) []int32 {
-		words = appendFirstWords(words[:0], text)
+		words = appendFirstValues(words[:0], text, f.Separator)
 		codes := make([]int32, len(words))
 		for i, word := range words {
 			code, ok := known[word]
@@ -143,8 +145,8 @@ func (s *sample) words(f field) lists {
 	return all
 }
 
-// listGain is gain for a term with several values in a record. These overlap, so it has to be fitted.
-func (m *additive) listGain(l lists) float64 {
+// listStep is bestStep for a term with several values in a record. These overlap, so it has to be fitted.
+func (m *additive) listStep(l lists) newtonStep {
 	const penalty = 8
 	features := linear.NewFeatures(l.values, l.codes, l.starts, nil)
 	var slope, bend float64
@@ -160,5 +162,18 @@ func (m *additive) listGain(l lists) float64 {
 			}
 		}
 	}
-	return newtonGain(slope, bend)
+	return newtonStep{slope: slope, bend: bend}
+}
+
+// explained returns the share of the held-out labels' variation that a step from a constant prediction explains, at its best length.
+func (m *additive) explained(step newtonStep) float64 {
+	mass := 0.0
+	for _, o := range m.outputs {
+		for i, w := range o.target.Weights {
+			if m.fold[i] < folds {
+				mass += float64(w)
+			}
+		}
+	}
+	return step.slope * step.slope / step.bend / mass
 }

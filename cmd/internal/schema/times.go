@@ -142,7 +142,7 @@ func (c *column) allTimes() (times []time.Time, days float64) {
 // timeFields returns the parts of a time that come round often enough to be learned, and its age at the clock, or else the time
 // as a number. Unless the user has named the type, the label must depend on them, as each request will need the column.
 func (d *Draft) timeFields(f field, s *sample) (all []field) {
-	format := f.of.timeFormat()
+	format, daily := f.of.timeFormat(), f.of.isTimeOfDay()
 	if times, days := f.of.allTimes(); len(times) > 0 {
 		for _, p := range []struct {
 			part string
@@ -150,9 +150,12 @@ func (d *Draft) timeFields(f field, s *sample) (all []field) {
 		}{{"hour", 1.5}, {"weekday", weekdayDays}, {"day", 90}, {"month", 540}} {
 			first := dataset.TimePart(p.part, times[0])
 			willRecur := p.part == "hour" && d.isCycleOfFollower(f.of, p.part)
-			recurs := days >= p.days || willRecur
+			recurs := days >= p.days || willRecur || p.part == "hour" && daily
 			if recurs && slices.ContainsFunc(times, func(t time.Time) bool { return dataset.TimePart(p.part, t) != first }) {
 				part := field{Column: f.Name, Part: p.part, TimeFormat: format, of: f.of, why: fmt.Sprintf("it recurs in the %.0f days of the data", days)}
+				if daily {
+					part.why = "a time of day"
+				}
 				if f.given || s.dependsOn(s.categories(part)) {
 					part.Name = d.freeName(f.Name + "_" + p.part)
 					all = append(all, part)
@@ -164,6 +167,9 @@ func (d *Draft) timeFields(f field, s *sample) (all []field) {
 	if !isAge {
 		number = f.asNumber()
 		number.why = "the time itself, for what changes slowly"
+	}
+	if daily {
+		number.why = "the seconds since midnight"
 	}
 	if f.given || s.dependsOn(periods(s.numbers(number))) {
 		if isAge {

@@ -91,9 +91,12 @@ func (ls levels) counted() bool {
 	return fell && rises == 0 && math.Abs(ls[0].value) <= 1
 }
 
+// tailShare is the share of the records that a long tail has in the upper half of its range.
+const tailShare = 0.01
+
 // fading reports whether the numbers begin near 0 and thin out over many doublings, as counts with a long tail do. Ids
 // fill their range up to its end, also if they are numbered by their frequency.
-func (ls levels) fading() bool {
+func (ls levels) fading(tailShare float64) bool {
 	if len(ls) == 0 {
 		return false
 	}
@@ -104,7 +107,7 @@ func (ls levels) fading() bool {
 			return false
 		}
 	}
-	return math.Abs(ls[0].value) <= 1 && 4*(len(ls)-high) < len(ls) && ls.share(func(i int, _ level) bool { return i >= high }) < 0.01
+	return math.Abs(ls[0].value) <= max(1, largest/100) && 4*(len(ls)-high) < len(ls) && ls.share(func(i int, _ level) bool { return i >= high }) < tailShare
 }
 
 // frequentLevel is how many records a value needs so that it gains nothing from its neighbors.
@@ -176,21 +179,27 @@ func (t *target) effects(ls []tally) (own, trend bool) {
 	return excess > 3*math.Sqrt(squares), chiSquare > chiSquareMax
 }
 
-// wholeField decides whether whole numbers measure something or name something: by their shape, by how the label
-// depends on them, and by the column's name.
+// wholeField decides whether whole numbers measure something or name something: by their shape and by how the label
+// depends on them. The column's name decides where both leave it open, and tryNumber may overrule the result.
 func (c *column) wholeField(f field, s *sample) field {
 	ls, hint := c.levels(s), c.hint()
 	own, trend := s.effects(c)
 	unsure := f.asNumber()
 	unsure.unsure = true
 	switch {
-	case c.zeros && hint != amountHint, hint == idHint, ls.hashed():
+	case c.zeros && hint != amountHint, ls.hashed():
+		return f.asCategory()
+	case s.countsOfID(c):
+		f = f.asNumber()
+		f.settled = !s.partial(c)
+		return f
+	case hint == idHint && (len(ls) <= manyValues || len(s.targets) == 0 || !ls.fading(tailShare)):
 		return f.asCategory()
 	case hint == amountHint && own:
 		return unsure
 	case hint == amountHint:
 		return f.asNumber()
-	case c.unique() && !trend && (c.max-c.min < 2*float64(c.records) && c.min >= 0 && len(c.counts) == c.present || c.ascending()):
+	case !trend && c.numbersRecords():
 		return f.leave("it numbers the records")
 	case ls.coded() && !(trend && !own), ls.erratic() && !trend, ls.ranked() && !trend:
 		return f.asCategory()
@@ -198,12 +207,30 @@ func (c *column) wholeField(f field, s *sample) field {
 		return unsure
 	case len(ls) <= fewValues:
 		return f.asCategory() // which loses nothing
-	case trend && !own, ls.fading(), c.unique(): // if single values matter too, the column gets a second field later
+	case trend && !own, ls.fading(tailShare), c.unique(): // if single values matter too, the column gets a second field later
 		return f.asNumber()
 	case own && len(ls) > manyValues && c.max-c.min < 1.5*float64(len(ls)) && (!trend || len(ls) > 10*manyValues):
 		return f.asCategory() // ids that were dealt out in turn, perhaps in an order that matters
 	}
 	return unsure
+}
+
+// countsOfID reports whether a column has counts that an id determines, such as the followers of a user. Their frequencies jump as
+// those of ids do, and their single values seem to matter, but both come from that id.
+func (s *sample) countsOfID(c *column) bool {
+	ls := c.levels(s)
+	if len(ls) <= manyValues || ls.coded() || !ls.fading(5*tailShare) {
+		return false
+	}
+	return slices.ContainsFunc(s.columns, func(id *column) bool {
+		return len(id.counts) > len(c.counts) && (!id.numeric() || id.whole) && c.determinedBy(id)
+	})
+}
+
+// numbersRecords reports whether each record has a number of its own, and these were dealt out in turn.
+func (c *column) numbersRecords() bool {
+	distinct := c.unique() || c.present < enough && len(c.counts) == c.present && c.hint() == idHint
+	return distinct && (c.max-c.min < 2*float64(c.records) && c.min >= 0 && len(c.counts) == c.present || c.ascending())
 }
 
 // ascending reports whether the records are nearly in the order of the column.

@@ -234,6 +234,9 @@ func (d *Draft) Data() []byte {
 	w := &writer{}
 	d.writeFiles(w)
 	d.writeLabel(w)
+	if len(d.data.MissingIsNegative) > 0 {
+		w.line(2, "missing_is_negative: "+list(d.data.MissingIsNegative)+"  # as after a left join")
+	}
 	if d.data.Weight != "" {
 		w.line(2, "weight: "+quote(d.data.Weight)+"  # how much each record counts")
 	}

@@ -52,6 +52,19 @@ func (c *column) rewritten(rewrite func(string) string) *column {
 // grouped matches numbers with commas between their thousands.
 var grouped = regexp.MustCompile(`^[-+]?(\d{1,3}|[1-9]\d{0,2}(,\d{3})+)(\.\d+)?$`)
 
+// listsNumbers reports whether the commas in texts such as 101,205,330 separate ids. Among amounts, one group of digits in ten begins with 0.
+func (c *column) listsNumbers() bool {
+	commas, several := 0, false
+	for _, t := range c.distinct[:min(len(c.distinct), enough)] {
+		if strings.Contains(t, ",0") {
+			return false
+		}
+		commas += strings.Count(t, ",")
+		several = several || strings.Count(t, ",") > 1
+	}
+	return several && commas >= manyValues
+}
+
 // withPoints returns the column as it is read with decimal commas.
 func (c *column) withPoints() *column {
 	return c.rewritten(func(t string) string {
@@ -68,7 +81,7 @@ func findDecimal(columns []*column, d *job.Data) {
 	delimited := job.FormatNamed(d.Format).Delimiter != ""
 	commas := map[int]*column{}
 	for i, c := range columns {
-		if c.numeric() || c.named("id", "ids", "tags", "genres", "categories") || c.every(func(t string) bool { return !strings.Contains(t, ",") }) {
+		if c.numeric() || c.named("id", "ids", "tags", "genres", "categories") || c.every(func(t string) bool { return !strings.Contains(t, ",") }) || c.listsNumbers() {
 			continue
 		}
 		switch points := c.withPoints(); {

@@ -918,6 +918,12 @@ spec:
                     items:
                       type: string
                     type: array
+                  missing_is_negative:
+                    description: The columns of binary labels in which a missing value
+                      is a negative, as after a left join of impressions with clicks.
+                    items:
+                      type: string
+                    type: array
                   negative_rate:
                     description: 'Negative downsampling: the fraction of negative
                       training records to keep. The odds of every prediction are multiplied

@@ -108,8 +108,10 @@ def test_errors_have_the_message_of_fathom(clicks, tmp_path):
 
 @pytest.mark.filterwarnings("error:(?s).*(numbers|held out|left out price):fathom.FathomWarning")
 def test_what_looks_wrong_is_a_warning(clicks):
+    with pytest.raises(fathom.InputError, match="nothing says which is positive.*positive_label"):
+        fathom.train(clicks.assign(clicked=np.where(clicks.clicked, "red", "blue")), "clicked")
     with pytest.warns(fathom.FathomWarning, match="(?s)positive is .*a guess"):
-        fathom.train(clicks.assign(clicked=np.where(clicks.clicked, "red", "blue")), "clicked", types={"price": "drop"}, settings=QUICK)
+        fathom.train(clicks.assign(clicked=1 + 3 * clicks.clicked + clicks.user_id % 2), "clicked", types={"price": "drop"}, settings=QUICK)
     with pytest.warns(fathom.FathomWarning, match="left out leak"):
         model = fathom.train(clicks.assign(leak=clicks.clicked * 2), "clicked", settings=QUICK)
     with pytest.warns(fathom.FathomWarning, match="page 100%"):

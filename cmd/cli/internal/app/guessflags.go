@@ -36,7 +36,7 @@ func (f *GuessFlags) AddLabel(cmd *cobra.Command) {
 // Add declares all flags but --label.
 func (f *GuessFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.positive, "positive-label", "", `the value of the first label that counts as positive, such as yes or "<30", or a condition such as ">= 4"`)
-	cmd.Flags().StringArrayVar(&f.types, "type", nil, "`COLUMN=TYPE` sets a column's type: "+strings.Join(schema.Types(), ", ")+" (repeatable)")
+	cmd.Flags().StringArrayVar(&f.types, "type", nil, "`COLUMN=TYPE` sets a column's type: "+strings.Join(schema.Types(), ", ")+"; list:SEPARATOR names what splits a list (repeatable)")
 	cmd.Flags().StringVar(&f.weight, "weight", "", "`COLUMN` of the sample weights; it does not become a feature")
 	cmd.Flags().StringVar(&f.group, "group", "", "`COLUMN` of the groups within which records are ranked, such as requests or users; a random holdout keeps them whole")
 	cmd.Flags().Func("clock", "`COLUMN` with the time of a record, or an empty text for none (default: found by its values)", func(name string) error {
@@ -115,7 +115,9 @@ func columnTypes(flags []string) (map[string]string, error) {
 	types := map[string]string{}
 	for _, flag := range flags {
 		column, kind, ok := strings.CutLast(flag, "=")
-		if !ok || !slices.Contains(schema.Types(), kind) {
+		if name, separator, isList := strings.Cut(flag, "=list:"); isList && separator != "" {
+			column, kind = name, "list:"+separator
+		} else if !ok || !slices.Contains(schema.Types(), kind) {
 			return nil, fault.Input(fmt.Errorf("--type %q is not COLUMN=TYPE with one of the types %s", flag, strings.Join(schema.Types(), ", ")))
 		}
 		if other, twice := types[column]; twice && other != kind {

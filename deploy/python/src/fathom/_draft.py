@@ -46,7 +46,7 @@ def _correction(column: pa.ChunkedArray, fields: list[Json], every_column: bool)
     """Return the type that a column must be given, if the fields that init has made of it do not suit its dtype."""
     kind = column.type
     if not fields:
-        ordered = _is_number(kind) or pa.types.is_timestamp(kind) or pa.types.is_date(kind) or pa.types.is_duration(kind)
+        ordered = _is_number(kind) or pa.types.is_temporal(kind) and not pa.types.is_interval(kind)
         return None if not every_column else "numeric" if ordered and column.null_count < len(column) else "categorical"
     if every_column and any(field.get("scoring_value") for field in fields):  # predictions would ignore the column
         return "numeric"

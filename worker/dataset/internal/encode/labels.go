@@ -104,7 +104,7 @@ func (e *Encoder) textLabel(r int, v []byte) uint8 {
 	switch e.Schema.Normal.Label(&e.text, v) {
 	case "":
 		e.noLabel(r)
-		return block.LabelNone
+		return e.Labels[r]
 	case "0", "0.0":
 		return block.LabelNegative
 	case "1", "1.0":
@@ -183,10 +183,14 @@ func AddOther(others []string, v string) []string {
 	return append(others, v)
 }
 
-const missingLabel = "the label is missing; to skip such records, set data.max_bad_records"
+const missingLabel = "the label is missing; to skip such records, set data.max_bad_records; if they are negatives, list the column in data.missing_is_negative"
 
-// noLabel is for a row that has none: a fault, unless the data are only scored.
+// noLabel is for a row that has none: a fault, unless that means a negative or the data are only scored.
 func (e *Encoder) noLabel(row int) {
+	if e.Schema.MissingIsNegative {
+		e.Labels[row] = block.LabelNegative
+		return
+	}
 	e.Labels[row] = block.LabelNone
 	if e.Schema.Scoring {
 		e.event(row, len(e.Cols)-1, fault.OddUnlabelled, 1)

@@ -3,11 +3,12 @@ package encode
 import (
 	"errors"
 	"fmt"
-	"github.com/apache/arrow/go/v17/arrow"
-	"github.com/apache/arrow/go/v17/arrow/array"
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/apache/arrow/go/v17/arrow"
+	"github.com/apache/arrow/go/v17/arrow/array"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -79,6 +80,7 @@ func (e *Encoder) taskLabels(t *schema.Task, rec arrow.Record) (func(row int) fl
 	}
 	switch {
 	case t.Binary:
+		e.Schema.MissingIsNegative = t.MissingIsNegative
 		e.Schema.Positive, e.Labels = t.Positive, slices.Grow(e.Labels[:0], a.Len())[:a.Len()]
 		return func(r int) float32 {
 			if e.Labels[r] == block.LabelMinus && t.Positive == nil {

@@ -117,6 +117,8 @@ type Schema struct {
 	Normal *normal.Normalizer
 	// Positive says which labels are 1, nil when 0 and 1 do.
 	Positive *PositiveLabel
+	// MissingIsNegative says that a record without a label is a negative.
+	MissingIsNegative bool
 	// Sparse says that the format has no named columns.
 	Sparse bool
 	// Scoring says that records need no label.
@@ -141,6 +143,7 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 	}
 	s.DateOrder, s.Retrieval = d.DateOrder, d.Retrieval() != nil && len(d.Catalog) > 0
 	s.Missing = slices.DeleteFunc(slices.Clone(d.Missing), func(t string) bool { return t == "" || slices.Contains(job.MissingTexts(), t) })
+	s.MissingIsNegative = slices.Contains(d.MissingIsNegative, s.Label)
 	if d.PositiveLabel != "" {
 		var err error
 		if s.Positive, err = newPositiveLabel(d.PositiveLabel, s.Normal); err != nil {

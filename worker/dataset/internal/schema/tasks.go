@@ -20,6 +20,8 @@ type Task struct {
 	// Binary says that the labels are 0 and 1, or what Positive makes of them.
 	Binary   bool
 	Positive *PositiveLabel
+	// MissingIsNegative says that a record without a binary label is a negative.
+	MissingIsNegative bool
 	// Given is the number of the task without which this one cannot be 1, or -1.
 	Given int
 	// Classes numbers the labels, by their keys.
@@ -54,6 +56,7 @@ func (s *Schema) addTasks(d job.Data, read func(column string) int) (err error) 
 		if t.Absent = t.Normal.Keys(t.Hash); !t.Lacking {
 			t.Col = read(t.Column)
 		}
+		t.MissingIsNegative = slices.Contains(d.MissingIsNegative, t.Column)
 		if of.PositiveLabel != "" {
 			if t.Positive, err = newPositiveLabel(of.PositiveLabel, s.Normal); err != nil {
 				return fmt.Errorf("task %s: %w", t.Name, err)

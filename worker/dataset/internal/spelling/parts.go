@@ -22,7 +22,7 @@ func ParseTime(v []byte, format, order string) (time.Time, error) {
 	if number, err := decimal.Declared(string(v), 64); err == nil {
 		return TimeOfNumber(number, format)
 	}
-	if i := bytes.IndexByte(v, ':'); i == 1 || i == 2 {
+	if beginsWithHour(v) {
 		v = append([]byte("1970-01-01 "), v...)
 	}
 	iso, err := rewriteDate(v, order)
@@ -34,6 +34,8 @@ func ParseTime(v []byte, format, order string) (time.Time, error) {
 	}
 	return time.Time{}, ErrNoDate
 }
+
+func beginsWithHour(v []byte) bool { return fits(v, "h:mm") || fits(v, "hh:mm") }
 
 // TimeOfNumber reads a number whose digits have a format such as yyyymmdd. Without a format it counts seconds since 1970, or
 // milliseconds or a smaller unit if it is too large for that.

@@ -94,6 +94,10 @@ func ParseSeconds(v []byte) (seconds float64, ok bool) {
 		var d time.Duration
 		d, ok = parseDuration(v)
 		t = time.Unix(0, int64(d))
+		if !ok && beginsWithHour(v) { // such as 9:30 or 1:45 PM
+			at, err := ParseTime(v, "", "")
+			t, ok = at, err == nil
+		}
 	case Clock:
 		x.kind, x.whole = Timestamp, append([]byte("1970-01-01 "), x.whole...)
 		fallthrough
