@@ -114,7 +114,6 @@ type manifestSource struct {
 	// job is the new one, with what it left open as the checkpoint's has it.
 	job      *job.Job
 	origin   origin
-	manifest *checkpoint.Manifest
 	position *position
 	search   *searchRecord
 	snapshot []byte
@@ -180,7 +179,7 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 	if d := checkpoint.Differences(m.Schema, r.layout.checkpointSchema()); len(d) > 0 {
 		return nil, fmt.Errorf("the job cannot continue from this checkpoint:\n  %s", strings.Join(d, "\n  "))
 	}
-	s := &manifestSource{job: j, manifest: m, position: p, search: search, snapshot: m.Snapshot, restoresBest: r.restoresBest() && !p.inFinalStage(),
+	s := &manifestSource{job: j, position: p, search: search, snapshot: m.Snapshot, restoresBest: r.restoresBest() && !p.inFinalStage(),
 		origin: origin{Location: location, Step: m.Step, Hash: m.StateHash, DataDigest: m.DataDigest}}
 	return s, s.pinBest(ctx, m)
 }

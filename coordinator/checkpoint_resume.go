@@ -32,11 +32,12 @@ func (c *checkpoints) resume(ctx context.Context) {
 	}
 	c.resuming = true
 	spec, at, fallbacks := r.spec, r.position, r.fallbacks()
+	verifier := &checkpoint.Verifier{Elsewhere: l.dispatcher.Verify}
 	find := func() (*manifestSource, error) {
 		if at.startsOver() {
-			return firstUsable(ctx, spec, at, fallbacks)
+			return firstUsable(ctx, verifier, spec, at, fallbacks)
 		}
-		return newestOwn(ctx, spec, at.Digest)
+		return newestOwn(ctx, verifier, spec, at.Digest)
 	}
 	l.side.Go(func() {
 		from, err := find()
@@ -109,14 +110,14 @@ func (l *leader) resumeFrom(r *run, from *manifestSource, now time.Time) *write 
 }
 
 // newestOwn finds the newest usable checkpoint that a job has made with the data of a digest; nil: there is none.
-func newestOwn(ctx context.Context, spec []byte, data string) (*manifestSource, error) {
+func newestOwn(ctx context.Context, v *checkpoint.Verifier, spec []byte, data string) (*manifestSource, error) {
 	j, err := job.FromJSON(spec)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 5*manifestTimeout)
+	listing, cancel := context.WithTimeout(ctx, 5*manifestTimeout)
 	defer cancel()
-	all, err := checkpointsLike(ctx, j.Spec.Checkpoint.Dir, &checkpoint.Manifest{Job: j.Metadata.Name, SpecDigest: j.Digest(), DataDigest: data, Program: version.Read().Fathom})
+	all, err := checkpointsLike(listing, j.Spec.Checkpoint.Dir, &checkpoint.Manifest{Job: j.Metadata.Name, SpecDigest: j.Digest(), DataDigest: data, Program: version.Read().Fathom})
 	if err != nil {
 		return nil, err
 	}
@@ -125,11 +126,25 @@ func newestOwn(ctx context.Context, spec []byte, data string) (*manifestSource, 
 		if err != nil {
 			return nil, err
 		}
-		if from.best() == 0 || len(from.position.Pinned) > 0 { // else it could not end with its best model
-			return from, nil
+		if from.best() != 0 && len(from.position.Pinned) == 0 {
+			continue // it could not end with its best model
+		}
+		if err := from.verify(ctx, v); !checkpoint.Lost(err) {
+			return from, err
 		}
 	}
 	return nil, nil
+}
+
+// verify reads the files that a job needs to reach its end from this checkpoint. If the servers found the damage, it would fail the job.
+func (s *manifestSource) verify(ctx context.Context, v *checkpoint.Verifier) error {
+	err := v.Verify(ctx, s.origin.Location)
+	for _, c := range s.position.status.GetCheckpoints() {
+		if err == nil && c.GetStep() == s.best() && c.GetLocation() != s.origin.Location {
+			err = v.Verify(ctx, c.GetLocation())
+		}
+	}
+	return err
 }
 
 // checkpointsLike lists the complete checkpoints in a folder that are of the same training as a manifest, the

@@ -11,13 +11,21 @@ import (
 
 // TestCheckpointsOfAJobWithoutAModelGo, and the last one of a model stays.
 func TestCheckpointsOfAJobWithoutAModelGo(t *testing.T) {
+	t.Run("in the job's folder", func(t *testing.T) { checkpointsWithoutAModelGo(t, true) })
+	t.Run("in the coordinator's folder", func(t *testing.T) { checkpointsWithoutAModelGo(t, false) })
+}
+
+func checkpointsWithoutAModelGo(t *testing.T, jobNamesFolder bool) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		dir, f := t.TempDir(), &folder{models: map[string]string{}}
-		c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Storage: f})
+		c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Storage: f, CheckpointDir: dir})
 		c.servers("c0")
 		c.worker("worker-0", simWorker{digest: "d", stepMs: 2000}, "c0")
 		ctl := c.control("c0")
 		begin := follow(dir)
+		if !jobNamesFolder {
+			begin.Begin.Sets = nil
+		}
 		begin.Begin.Sets = append(begin.Begin.Sets, "spec.checkpoint.every_steps=1")
 		if _, err := ctl.Follow(t.Context(), begin); err != nil {
 			t.Fatal(err)

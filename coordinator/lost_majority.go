@@ -172,7 +172,7 @@ func (e *entry) fallbacks() (locations []string) {
 }
 
 // firstUsable reads the first of some checkpoints from which the job at a position can reach its end. It returns nil if there is none.
-func firstUsable(ctx context.Context, spec []byte, at *position, locations []string) (*manifestSource, error) {
+func firstUsable(ctx context.Context, v *checkpoint.Verifier, spec []byte, at *position, locations []string) (*manifestSource, error) {
 	var unusable error
 	for _, location := range locations {
 		j, err := job.FromJSON(spec)
@@ -184,7 +184,10 @@ func firstUsable(ctx context.Context, spec []byte, at *position, locations []str
 			return from, nil
 		}
 		if err == nil {
-			err = from.adopt(ctx, at)
+			err = from.adopt(at)
+		}
+		if err == nil {
+			err = from.verify(ctx, v)
 		}
 		if err == nil || bucket.Passing(err, false) {
 			return from, err
@@ -194,14 +197,8 @@ func firstUsable(ctx context.Context, spec []byte, at *position, locations []str
 	return nil, unusable
 }
 
-// adopt checks that a checkpoint of the job at a position is whole, and gives it that job's list of checkpoints up to itself.
-func (s *manifestSource) adopt(ctx context.Context, at *position) error {
-	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
-	defer cancel()
-	dir, _ := checkpoint.Split(s.origin.Location, 2)
-	if err := checkpoint.With(ctx, dir, func(b checkpoint.Bucket) error { return checkpoint.Present(ctx, b, s.manifest) }); err != nil {
-		return err
-	}
+// adopt gives a checkpoint of the job at a position that job's list of checkpoints up to itself.
+func (s *manifestSource) adopt(at *position) error {
 	p := s.position
 	p.status.Checkpoints = nil
 	p.Pinned = nil

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
 func hasStartedOver(s *proto.JobStatus) bool {
@@ -116,9 +119,50 @@ func TestAnOutageIsNoReasonToStartOverFromAnOlderCheckpoint(t *testing.T) {
 		store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) }))
 		t.Cleanup(store.Close)
 		newer := "s3://models/run/newer?region=us-east-1&use_path_style=true&endpoint=" + store.URL
-		from, err := firstUsable(t.Context(), submitted, &position{status: status}, []string{newer, older})
+		from, err := firstUsable(t.Context(), new(checkpoint.Verifier), submitted, &position{status: status}, []string{newer, older})
 		if got := from != nil && from.origin.Location == older; got != fallsBack || (err == nil) != fallsBack {
 			t.Errorf("after the status %d, the job takes the older checkpoint: %t (error: %v)", code, got, err)
 		}
 	}
+}
+
+func TestADamagedCheckpointGivesWayToAnOlderOne(t *testing.T) {
+	dir := t.TempDir()
+	submitted := spec(t, "damaged", into(dir, func(j *job.Job) { j.Spec.Checkpoint.EverySteps = 4 }))
+	var status *proto.JobStatus
+	var all []*checkpoint.Manifest
+	inBubble(t, func(t *testing.T, c *cluster) {
+		c.coordinator("c0")
+		c.servers("c0")
+		c.worker("worker-0", simWorker{digest: "d", stepMs: 500, stopAt: 10}, "c0")
+		ctl := c.control("c0")
+		status = await(t, ctl, submit(t, ctl, submitted), func(s *proto.JobStatus) bool { return len(s.GetCheckpoints()) > 1 })
+		all = manifests(t, dir)
+	})
+	older, newer := status.GetCheckpoints()[0].GetLocation(), status.GetCheckpoints()[1].GetLocation()
+	expect := func(want string) {
+		t.Helper()
+		from, err := firstUsable(t.Context(), new(checkpoint.Verifier), submitted, &position{status: status}, []string{newer, older})
+		if err != nil || from.origin.Location != want {
+			t.Errorf("after a lost majority: %+v, %v, want %s", from, err, want)
+		}
+		from, err = newestOwn(t.Context(), new(checkpoint.Verifier), submitted, all[1].DataDigest)
+		if err != nil || from == nil || from.origin.Location != want {
+			t.Errorf("after a lost store: %+v, %v, want %s", from, err, want)
+		}
+		if e, err := checkpoint.NewestIntact(t.Context(), dir); err != nil || checkpoint.Join(dir, e.Name) != want {
+			t.Errorf("for a local run: %s, %v, want %s", e.Name, err, want)
+		}
+	}
+	expect(newer)
+	file := filepath.Join(newer, all[1].Files[0].Name)
+	content, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	content[len(content)/2] ^= 1
+	if err := os.WriteFile(file, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expect(older)
 }

@@ -47,6 +47,8 @@ type follower struct {
 	job    *job.Job // as the record has it: the pattern of all that follow
 	steady *job.Job // the same with the default of spec.updates, if that applies
 	chain  chain.Chain
+	// checkpointDir has the checkpoints of its jobs.
+	checkpointDir string
 	// version counts the changes of the chain and the record.
 	version int
 	// aside is why this coordinator cannot go on with it; nil: it can.

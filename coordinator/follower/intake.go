@@ -104,7 +104,7 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	if head == nil && a.From != nil && slices.ContainsFunc(all, func(l chain.Link) bool { return l.Hash == a.From.StateHash }) {
 		return fmt.Errorf("the first model is to be trained again, but --from now names one of the later models, %s: name the model that the training began with", a.Location)
 	}
-	chained := head != nil && a.From.Rows >= m.ChainedRows && from == checkpoint.Join(f.job.Spec.Checkpoint.Dir, a.From.Name)
+	chained := head != nil && a.From.Rows >= m.ChainedRows && from == checkpoint.Join(f.checkpointDir, a.From.Name)
 	resumes := link.Job != "" // in the cluster that took these files
 	return m.commit(ctx, func(jobs Jobs) (*Write, error) {
 		if f != m.follower || f.version != before {

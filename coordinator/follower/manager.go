@@ -1,6 +1,7 @@
 package follower
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -20,6 +21,8 @@ type Config struct {
 	Log        *slog.Logger
 	// Prefix is that of the cluster's keys, and Identity that of the store which has them.
 	Prefix, Identity string
+	// CheckpointDir is what Cluster.Admit gives a job that names no folder for its checkpoints.
+	CheckpointDir string
 	// ChainedRows is the number of rows from which checkpoints are incremental.
 	ChainedRows uint64
 	// AwaitsFile holds jobs back until ApplyFile has been tried, so that none begins with outdated settings.
@@ -58,6 +61,7 @@ func (m *Manager) setFollower(f *follower) {
 	name := ""
 	if m.follower = f; f != nil && f.aside == nil {
 		name = f.job.Metadata.Name
+		f.checkpointDir = cmp.Or(f.job.Spec.Checkpoint.Dir, m.CheckpointDir)
 		f.integrity.Elsewhere = m.Dispatcher.Verify
 	}
 	m.name.Store(name)

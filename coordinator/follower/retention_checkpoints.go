@@ -27,9 +27,8 @@ func (m *Manager) deleteSpareCheckpoints(ctx context.Context, f *follower) error
 	if err != nil || head == nil {
 		return err
 	}
-	folder := f.job.Spec.Checkpoint.Dir
 	if len(spare) > 0 {
-		if err := checkpoint.With(ctx, folder, func(b checkpoint.Bucket) error { return checkpoint.Retire(ctx, b, spare...) }); err != nil {
+		if err := checkpoint.With(ctx, f.checkpointDir, func(b checkpoint.Bucket) error { return checkpoint.Retire(ctx, b, spare...) }); err != nil {
 			return fmt.Errorf("delete the checkpoints that no rollback needs: %w", err)
 		}
 	}
@@ -61,7 +60,7 @@ func (f *follower) spareNames(jobs Jobs, head *chain.Link) (names []string) {
 		}
 		for _, c := range e.GetCheckpoints() {
 			_, name := checkpoint.Split(c.GetLocation(), 2)
-			if !slices.Contains(needed, c.GetLocation()) && c.GetLocation() == checkpoint.Join(f.job.Spec.Checkpoint.Dir, name) {
+			if !slices.Contains(needed, c.GetLocation()) && c.GetLocation() == checkpoint.Join(f.checkpointDir, name) {
 				names = append(names, name)
 			}
 		}

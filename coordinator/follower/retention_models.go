@@ -60,7 +60,7 @@ func (m *Manager) deleteModelsAndLeftovers(ctx context.Context, f *follower) err
 
 // removeLeftover deletes what a job has left, and notes that in its link.
 func (m *Manager) removeLeftover(ctx context.Context, f *follower, s leftover, job string, note func(*chain.Link)) error {
-	if err := f.removeRuns(ctx, f.job.Spec.Checkpoint.Dir, job, s.runs); err != nil {
+	if err := f.removeRuns(ctx, f.checkpointDir, job, s.runs); err != nil {
 		return fmt.Errorf("delete the checkpoints of %s: %w", job, err)
 	}
 	return m.amend(ctx, f, s.link.Number, note)

@@ -49,7 +49,7 @@ func (m *Manager) secure(ctx context.Context, f *follower, link *chain.Link, loc
 	if f.integrity.lost == location {
 		return location, damage
 	}
-	written, err := m.Cluster.Checkpoint(ctx, link.JobNumber, f.job.Spec.Checkpoint.Dir)
+	written, err := m.Cluster.Checkpoint(ctx, link.JobNumber, f.checkpointDir)
 	if errors.Is(err, ErrNotHeld) {
 		f.integrity.lost = location
 		m.notify(f, link, "the checkpoint of model %s is lost, and training continues from what is intact: %v; %v", link.Name(), damage, err)

@@ -17,8 +17,10 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+	"golang.org/x/sys/unix"
 
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/ps/machine"
 )
 
 const (
@@ -98,6 +100,9 @@ func StartEmbeddedContext(ctx context.Context, cfg EmbeddedConfig) (*Embedded, e
 	if err != nil {
 		return nil, err
 	}
+	if err := checkLimits(); err != nil {
+		return nil, fmt.Errorf("start etcd: %w", err)
+	}
 	level, err := embeddedLog(c, cfg)
 	if err != nil {
 		return nil, err
@@ -115,6 +120,19 @@ func StartEmbeddedContext(ctx context.Context, cfg EmbeddedConfig) (*Embedded, e
 	ctx, e.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	e.tended.Go(func() { e.tend(ctx) })
 	return e, nil
+}
+
+// checkLimits fails where etcd would panic. Its database maps twice its quota, and its file grows by 16 MiB at a time.
+func checkLimits() error {
+	const mapped, fileBytes = 2 * embeddedQuotaBytes, 17 << 20
+	if most, set := machine.Limit(unix.RLIMIT_FSIZE); set && most < fileBytes {
+		return fmt.Errorf("it needs files of %d MiB: %w", fileBytes>>20, unix.EFBIG)
+	}
+	room, err := unix.Mmap(-1, 0, mapped, unix.PROT_NONE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		return fmt.Errorf("it needs %d GiB of address space, beside that of the program: %w", mapped>>30, err)
+	}
+	return unix.Munmap(room)
 }
 
 // errStopped is that of a server that ended without being told to.

@@ -249,6 +249,25 @@ func TestWrongInputIsNotTriedAgain(t *testing.T) {
 	}
 }
 
+func TestAResourceLimitIsNamedAtTheFirstDeath(t *testing.T) {
+	var was syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_FSIZE, &was); err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: min(1<<40, was.Max), Max: was.Max}); err != nil {
+		t.Fatal(err)
+	}
+	defer syscall.Setrlimit(syscall.RLIMIT_FSIZE, &was)
+	o := options(t)
+	_, err := Start(t.Context(), planOf(process("ps-0", plan.PS, "panic", syscall.EFBIG.Error())), o)
+	if err == nil || !strings.Contains(err.Error(), "ulimit -f") || strings.Contains(err.Error(), ".go:") {
+		t.Errorf("start: %v", err)
+	}
+	if n := strings.Count(read(LogFile(o.WorkDir, "ps-0")), startNote); n != 1 {
+		t.Errorf("%d starts, want 1", n)
+	}
+}
+
 func TestStartThatDoesNotFinishLeavesNothing(t *testing.T) {
 	ended := filepath.Join(t.TempDir(), "ended")
 	p := planOf(serving("etcd", plan.Etcd, ended), process("ps-0", plan.PS, "silent"), process("worker-0", plan.Worker, "silent"))

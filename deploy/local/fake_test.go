@@ -54,6 +54,8 @@ func child(mode string, args []string) int {
 		fmt.Fprintln(os.Stderr, "this is the trouble")
 		code, _ := strconv.Atoi(args[0])
 		return code
+	case "panic": // TEXT
+		panic(args[0])
 	case "flaky": // FILE N: fails N times, then serves
 		lines := strings.Count(read(args[0]), "\n")
 		appendLine(args[0], "x")

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/deploy/plan"
+	"github.com/fathom-train/fathom/ps/machine"
 )
 
 // ParentVariable has the id of the process with which a child must end. The Python package sets it, too.
@@ -79,6 +81,11 @@ func (m *member) supervise() {
 		if m.cluster.isStopping() {
 			return
 		}
+		if limit := m.limitMet(); limit != "" { // the next start would meet it too
+			m.cluster.emit(Event{Process: m.process.Name, Kind: Failed, Detail: detail})
+			m.cluster.fail(fmt.Errorf("%s: %s: %s", m.process.Name, detail, limit))
+			return
+		}
 		now := time.Now()
 		deaths = append(deaths, now)
 		for now.Sub(deaths[0]) > o.RestartWindow {
@@ -99,6 +106,14 @@ func (m *member) supervise() {
 		}
 		delay = min(2*delay, o.BackoffMax)
 	}
+}
+
+// limitMet names the resource limit that the process or its guest has died of, or is empty.
+func (m *member) limitMet() (limit string) {
+	for _, log := range m.logs() {
+		limit = cmp.Or(limit, machine.LimitBehind(log.end()))
+	}
+	return limit
 }
 
 func (m *member) giveUp(detail string, deaths int) {

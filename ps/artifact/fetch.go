@@ -13,6 +13,7 @@ import (
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/internal/scratch"
+	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -49,7 +50,7 @@ func openAt(ctx context.Context, location string, other *Artifact, lazily bool) 
 // openTemporary opens the artifact that fill writes to a directory, which is there until it is closed. So are the
 // folders that fill makes beside it.
 func openTemporary(other *Artifact, lazily bool, fill func(dir string) error) (*Artifact, error) {
-	temporary, err := os.MkdirTemp("", "fathom-artifact-")
+	temporary, remove, err := newfile.TempDir()
 	if err != nil {
 		return nil, err
 	}
@@ -62,15 +63,20 @@ func openTemporary(other *Artifact, lazily bool, fill func(dir string) error) (*
 		a, err = open(nil, dir, other, lazily)
 	}
 	if err != nil {
-		return nil, errors.Join(err, os.RemoveAll(temporary))
+		return nil, errors.Join(err, remove())
 	}
-	a.temporary = temporary
+	a.removeCopy = remove
 	return a, nil
 }
 
 // Unlink deletes the temporary copy of the artifact, if it is one, so that nothing is left of it when the process is
 // killed. Rows can still be read.
-func (a *Artifact) Unlink() error { return os.RemoveAll(a.temporary) }
+func (a *Artifact) Unlink() error {
+	if a.removeCopy == nil {
+		return nil
+	}
+	return a.removeCopy()
+}
 
 // ManifestAt is ReadManifest for a directory or a URL.
 func ManifestAt(ctx context.Context, location string) (*Manifest, error) {

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/newfile"
 )
 
 // Beside an artifact in a bucket may lie what has changed since the one before it, so that whoever has
@@ -36,11 +36,11 @@ func StoreChanges(ctx context.Context, dir, location, before string) (c *Changes
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
-	temporary, err := os.MkdirTemp("", "fathom-changes-")
+	temporary, remove, err := newfile.TempDir()
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(temporary)) }()
+	defer func() { err = errors.Join(err, remove()) }()
 	changes := filepath.Join(temporary, ChangesDir)
 	c, err = WriteChanges(ctx, changes, since, to)
 	if err != nil || 2*c.Bytes() > bytesOf(to.Manifest.files()) {
@@ -61,11 +61,11 @@ func OpenNext(ctx context.Context, location string, since *Artifact) (*Artifact,
 		return OpenSharing(ctx, location, since)
 	}
 	return openTemporary(nil, false, func(dir string) (err error) {
-		changes, err := os.MkdirTemp("", "fathom-changes-")
+		changes, remove, err := newfile.TempDir()
 		if err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, os.RemoveAll(changes)) }()
+		defer func() { err = errors.Join(err, remove()) }()
 		c, err := fetchChanges(ctx, location, changes, since)
 		if err != nil {
 			return err

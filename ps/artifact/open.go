@@ -32,11 +32,11 @@ type Artifact struct {
 	dir      string
 	// allowlist confines its files, which may be links, and its layers in other folders.
 	allowlist *bucket.Allowlist
-	// temporary is the folder of a copy, which Close removes.
-	temporary string
-	tables    []*tableFile
-	dense     [][]float32
-	unread    bool // see OpenUnread; dir may then be a URL
+	// removeCopy deletes the folder of a temporary copy. It is nil for any other artifact.
+	removeCopy func() error
+	tables     []*tableFile
+	dense      [][]float32
+	unread     bool // see OpenUnread; dir may then be a URL
 }
 
 // Open opens the artifact in a directory. It reads everything once and compares

@@ -67,6 +67,29 @@ func Newest(ctx context.Context, b Bucket) (Entry, error) {
 	if err != nil {
 		return Entry{}, err
 	}
+	return newestOf(all)
+}
+
+// NewestIntact is Newest in a folder, for a job that is to go on: it reads the files too, and passes over checkpoints in which one is damaged.
+func NewestIntact(ctx context.Context, dir string) (newest Entry, err error) {
+	err = With(ctx, dir, func(b Bucket) error {
+		all, err := List(ctx, b)
+		for err == nil {
+			if newest, err = newestOf(all); err != nil {
+				return err
+			}
+			damage := new(Verifier).Verify(ctx, Join(dir, newest.Name))
+			if !Lost(damage) {
+				return damage
+			}
+			all[slices.Index(all, newest)].Err = damage
+		}
+		return err
+	})
+	return newest, err
+}
+
+func newestOf(all []Entry) (Entry, error) {
 	sound := slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return e.Err != nil })
 	if len(sound) == 0 {
 		if len(all) > 0 {

@@ -8,12 +8,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/newfile"
 )
 
 // Destination is where an export goes: a directory, or a folder in a bucket, which gets a copy of a
@@ -52,17 +52,6 @@ func To(ctx context.Context, location string, write func(Destination) error) err
 	return InScratch(func(dir string) error { return write(Destination{location, dir}) })
 }
 
-// scratchPrefix begins the names of this process's temporary directories. Those that exist at first are of a
-// process that was killed: a container that is restarted has the same process id, and keeps its volumes.
-var scratchPrefix = sync.OnceValue(func() string {
-	prefix := fmt.Sprintf("fathom-model-%d-", os.Getpid())
-	left, _ := filepath.Glob(filepath.Join(os.TempDir(), prefix+"*"))
-	for _, dir := range left {
-		_ = os.RemoveAll(dir) // it may be another user's, and only takes room
-	}
-	return prefix
-})
-
 // InScratch calls do with the name of a directory that does not exist yet, and is deleted afterwards.
 func InScratch(do func(dir string) error) error {
 	dir, remove, err := Scratch()
@@ -74,8 +63,8 @@ func InScratch(do func(dir string) error) error {
 
 // Scratch returns the name of a directory that does not exist yet, and what deletes it.
 func Scratch() (dir string, remove func() error, err error) {
-	above, err := os.MkdirTemp("", scratchPrefix())
-	return filepath.Join(above, "artifact"), func() error { return os.RemoveAll(above) }, err
+	above, remove, err := newfile.TempDir()
+	return filepath.Join(above, "artifact"), remove, err
 }
 
 // Deliver copies what was written to its bucket, if it has one. The file named last comes last: readers

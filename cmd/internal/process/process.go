@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/deploy/logfile"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/ps/tracing"
 )
 
@@ -70,6 +71,7 @@ func Run(ctx context.Context, o Options, build func(*Process) (c Component, fact
 	if err := CheckOpenFiles(); err != nil {
 		return failed(err)
 	}
+	newfile.RemoveAbandoned() // this process may replace one that was killed
 	stopProfile, err := profile.Start(o.ProfileDir, o.Name)
 	if err != nil {
 		return err

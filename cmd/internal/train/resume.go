@@ -94,7 +94,10 @@ func resumeCheckpoint(ctx context.Context, dir string, text []byte, sets []strin
 	if j.Spec.Checkpoint.Dir == "" {
 		return nil, fault.Input(fmt.Errorf("%s has neither the servers' logs nor checkpoints", dir))
 	}
-	m, location, err := trained.NewestCheckpoint(ctx, j.Spec.Checkpoint.Dir)
+	newest, err := checkpoint.NewestIntact(ctx, j.Spec.Checkpoint.Dir)
+	if errors.Is(err, checkpoint.ErrNone) {
+		return nil, fault.Input(fmt.Errorf("there is no checkpoint in %s", j.Spec.Checkpoint.Dir))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -108,5 +111,5 @@ func resumeCheckpoint(ctx context.Context, dir string, text []byte, sets []strin
 			return nil, err
 		}
 	}
-	return &Resumed{Job: j, Restore: location, From: m}, setAside(dir)
+	return &Resumed{Job: j, Restore: checkpoint.Join(j.Spec.Checkpoint.Dir, newest.Name), From: newest.Manifest}, setAside(dir)
 }

@@ -8,14 +8,13 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/newfile"
 )
 
 // AllowlistFor returns the allowlist of a context, unless a path is in such a folder.
 func AllowlistFor(ctx context.Context, path string) *bucket.Allowlist {
-	for _, own := range []string{"fathom-artifact-", "fathom-changes-", "fathom-model-"} {
-		if strings.HasPrefix(filepath.Clean(path), filepath.Join(os.TempDir(), own)) {
-			return nil
-		}
+	if strings.HasPrefix(filepath.Clean(path), filepath.Join(os.TempDir(), newfile.TempPrefix)) {
+		return nil
 	}
 	return bucket.AllowlistOf(ctx)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/machine"
 	"github.com/fathom-train/fathom/worker"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -82,6 +83,9 @@ func TellError(w io.Writer, err error) {
 		if line = strings.TrimSpace(line); line != "" {
 			fmt.Fprintln(w, "fathom: "+line)
 		}
+	}
+	if limit := machine.LimitBehind(err.Error()); limit != "" {
+		fmt.Fprintln(w, "fathom: "+limit)
 	}
 	if usage, ok := errors.AsType[usageError](err); ok {
 		fmt.Fprintln(w, "fathom: usage: "+usage.use+"; --help says more")

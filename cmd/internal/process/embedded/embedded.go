@@ -3,8 +3,6 @@ package embedded
 
 import (
 	"errors"
-	"fmt"
-	"net"
 	"path/filepath"
 
 	"google.golang.org/grpc/credentials"
@@ -22,21 +20,19 @@ func Start(name, dir string, cfg *coordinator.Config) (*store.Embedded, error) {
 	if dir == "" {
 		return nil, nil
 	}
-	ports, err := freePorts(2)
-	if err != nil {
-		return nil, err
-	}
 	etcd, scheme := store.EmbeddedConfig{Name: name, DataDir: dir, Logger: cfg.Logger}, "http"
 	cfg.EtcdCredentials = insecure.NewCredentials()
 	if cfg.Identity != nil {
 		// An authority of its own: nobody else may talk to this etcd.
 		scheme = "https"
+		var err error
 		if etcd.CredentialsDir, cfg.EtcdCredentials, err = privateCredentials(filepath.Join(dir, "credentials"), name); err != nil {
 			return nil, err
 		}
 	}
-	etcd.ClientURL = fmt.Sprintf("%s://127.0.0.1:%d", scheme, ports[0])
-	etcd.PeerURL = fmt.Sprintf("%s://127.0.0.1:%d", scheme, ports[1])
+	// The system chooses the ports as etcd binds them, so no other process can take them first.
+	etcd.ClientURL = scheme + "://127.0.0.1:0"
+	etcd.PeerURL = etcd.ClientURL
 	e, err := store.StartEmbedded(etcd)
 	if err != nil {
 		return nil, err
@@ -62,18 +58,4 @@ func privateCredentials(dir, name string) (server string, client credentials.Tra
 	}
 	client, err = identity.ExternalDialer(own)
 	return server, client, err
-}
-
-// freePorts returns n different ports of the loopback that were free just now.
-func freePorts(n int) ([]int, error) {
-	ports := make([]int, n)
-	for i := range ports {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, fmt.Errorf("find a free port: %w", err)
-		}
-		defer l.Close() // all at the end, so that they differ
-		ports[i] = l.Addr().(*net.TCPAddr).Port
-	}
-	return ports, nil
 }
