@@ -14,7 +14,7 @@ const ungroupedFlagsMax = 24
 // flagGroups are the headings of longer lists, and the flags below them, in the order of the help.
 var flagGroups = []struct{ title, names string }{
 	{"Common", "budget workdir label set image namespace publish model listen grpc wait verbose output"},
-	{"Data", "positive-label type clock label-delay group weight valid test column format delimiter no-header quotes encoding decimal"},
+	{"Data", "positive-label type clock label-delay group weight valid test column format delimiter no-header quotes encoding decimal missing date-order"},
 	{"Update", "from follow once new-only keep-shape keep-models fail-on-gate publish-label force-publish serve"},
 	{"Recommender", "catalog events events-flush events-max events-rate events-redis"},
 	{"Cluster", "workers ps replicas shards training-budget layout coordinators etcd pool standing on queue scheduler"},

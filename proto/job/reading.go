@@ -1,5 +1,7 @@
 package job
 
+import "slices"
+
 // The versions of the rules by which values are read (Data.Rules).
 const (
 	// RulesFirst takes every text as it stands; only the empty one is missing.
@@ -68,6 +70,14 @@ const (
 // because it is also a country.
 func MissingTexts() []string {
 	return []string{"NaN", "nan", "NULL", "null", "None", `\N`, "N/A", "n/a", "#N/A", "<NA>"}
+}
+
+// AllMissing returns the texts that mean that a value is missing in these data.
+func (d Data) AllMissing() []string {
+	if len(d.Missing) == 0 {
+		return MissingTexts()
+	}
+	return slices.Clone(d.Missing)
 }
 
 // reading checks the settings of how values are read.

@@ -127,6 +127,7 @@ var settings = map[string]setting{
 	"spec.data.test":                 {},
 	"spec.data.train":                {},
 	"spec.data.valid":                {},
+	"spec.data.width":                {digest: neverCounts},
 	"spec.data.weight":               {effect: "records are weighted differently, so the mean prediction can shift"},
 
 	"spec.data.tasks":               {effect: otherTarget},

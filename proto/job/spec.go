@@ -108,6 +108,8 @@ type Data struct {
 	// Header reports whether csv and tsv files start with a line of column names
 	// (default true). Without one, columns are named "0", "1", ...
 	Header *bool `json:"header,omitempty"`
+	// Width is the number of columns in training files without a header, or 0 if it is not known. See ScoredFiles.
+	Width int `json:"width,omitempty"`
 	// Delimiter of csv files (default ","); tsv has a tab.
 	Delimiter string `json:"delimiter,omitempty"`
 	// Label names the column of the 0/1 label (default "label"). libsvm and
@@ -166,6 +168,8 @@ type Data struct {
 	CacheBytes int64 `json:"cache_bytes"`
 	// TestShare leaves out the test files of other shares. It is for fathom predict, and no setting of a job.
 	TestShare Share `json:"-"`
+	// Scored is set if the test files are a user's, who expects a result for each record. It is no setting.
+	Scored *ScoredFiles `json:"-"`
 	// TestName is what messages call the test files, if they stand for others. See Only.
 	TestName string `json:"-"`
 	// Lacking lists the columns of labels and of fields with a ScoringValue that are not read from the files to be scored. It is no
@@ -496,6 +500,7 @@ func (d Data) Only(name string, files ...string) Data {
 	d.Test = files
 	d.TestName = name
 	d.TestShare = Share{}
+	d.Scored = nil
 	d.Order = ""
 	return d
 }

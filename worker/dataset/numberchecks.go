@@ -15,7 +15,7 @@ import (
 
 // NumberCheck compares the numbers of a field or a dense input with those of training. Updates, scoring and servers share it.
 type NumberCheck struct {
-	Name           string
+	Name, Column   string
 	called, remedy string
 	// misfit says how some numbers differ, or nothing. It is nil if nothing was fitted.
 	misfit func([]float32) string
@@ -41,7 +41,7 @@ func NumberChecks(d job.Data, missing map[string]float64) (all []NumberCheck) {
 		if f.Type != "numeric" || f.Sequence != "" || f.Clock && f.Unused {
 			continue
 		}
-		c := NumberCheck{Name: f.Name, called: "field " + f.Name, remedy: rescale, missing: 1, field: i, absent: shard.NewHasher(f.KeyName()).Missing()}
+		c := NumberCheck{Name: f.Name, Column: cmp.Or(f.Column, f.Name), called: "field " + f.Name, remedy: rescale, missing: 1, field: i, absent: shard.NewHasher(f.KeyName()).Missing()}
 		c.grows = f.Until == "" && (f.Clock || spelling.Parse(f.Forms).Dated())
 		if share, known := missing[f.Name]; known && f.ScoringValue == "" && !f.Unused {
 			c.missing = share
@@ -57,7 +57,7 @@ func NumberChecks(d job.Data, missing map[string]float64) (all []NumberCheck) {
 	}
 	at := 0
 	for k, in := range d.Dense {
-		c := NumberCheck{Name: in.Name, called: "dense input " + in.Name, remedy: rescale, missing: 1, field: -1, input: k, at: at, size: max(in.Size, 1)}
+		c := NumberCheck{Name: in.Name, Column: cmp.Or(in.Column, in.Name), called: "dense input " + in.Name, remedy: rescale, missing: 1, field: -1, input: k, at: at, size: max(in.Size, 1)}
 		c.zeroIsRare = in.Size > 1 || zeroIsRare(in.Trained.Mean, in.Trained.Deviation)
 		if was := in.Trained; was.Deviation != 0 {
 			c.missing = float64(was.Missing)
@@ -70,6 +70,29 @@ func NumberChecks(d job.Data, missing map[string]float64) (all []NumberCheck) {
 		}
 		at += cmp.Or(in.Size, 1)
 		all = append(all, c)
+	}
+	return all
+}
+
+// ScoringChecks are the NumberChecks, and a check for each other column that only counts its missing values. Sparse formats leave
+// zeros out, and the model of an event log fills in its columns, so these get no further checks.
+func ScoringChecks(d job.Data, missing map[string]float64) []NumberCheck {
+	all := NumberChecks(d, missing)
+	if d.Events != nil || job.FormatNamed(d.Format).Sparse() {
+		return all
+	}
+	checked := map[string]bool{}
+	for _, c := range all {
+		checked[c.Column] = true
+	}
+	for i, f := range slices.DeleteFunc(slices.Clone(d.Fields), job.Field.Crossed) {
+		column := cmp.Or(f.Column, f.Name)
+		share, known := missing[f.Name]
+		if !known || checked[column] || f.Type == "numeric" || f.Unused || f.ScoringValue != "" {
+			continue
+		}
+		checked[column] = true
+		all = append(all, NumberCheck{Name: f.Name, Column: column, called: "field " + f.Name, missing: share, field: i, absent: shard.NewHasher(f.KeyName()).Missing()})
 	}
 	return all
 }
@@ -90,7 +113,7 @@ func (c *NumberCheck) numberOf(b *Batch, r int) float32 {
 	if c.field < 0 {
 		return firstOf(b.DenseOf(r, r+1)[c.at:][:c.size])
 	}
-	if at := b.Offsets[r*b.Fields+c.field]; b.Keys[at] != c.absent {
+	if at, end := b.Offsets[r*b.Fields+c.field], b.Offsets[r*b.Fields+c.field+1]; at < end && b.Keys[at] != c.absent {
 		return b.Weights[at]
 	}
 	return float32(math.NaN())
@@ -128,6 +151,8 @@ const (
 	presentDrop = 0.3
 	// scoredValues is how many different numbers it takes to judge their size. The candidates of one user may all have the same.
 	scoredValues = 10
+	// emptyRecords is how many records without a value it takes to call a column empty.
+	emptyRecords = 100
 )
 
 // Scored says what is wrong with the numbers of records that are scored, or nothing.
@@ -146,6 +171,11 @@ func (c NumberCheck) Scored(numbers []float32) string {
 		return fmt.Sprintf("%s differs from training: %s; check the column's unit, and if the change is real, train from scratch", c.called, how)
 	}
 	return ""
+}
+
+// Emptied reports whether many records all lack a value that most had in training.
+func (c NumberCheck) Emptied(numbers []float32) bool {
+	return c.missing <= 0.5 && len(numbers) >= emptyRecords && !slices.ContainsFunc(numbers, func(x float32) bool { return x == x })
 }
 
 // Zeros says that all numbers are 0, as after a failed join, or nothing. The records must be those of many users, because the

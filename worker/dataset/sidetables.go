@@ -28,6 +28,12 @@ func Lookups(ctx context.Context, d job.Data, of *request.Values) (all []*reques
 	return all, err
 }
 
+// FromSideTable reports whether one of a job's side tables has a column.
+func FromSideTable(ctx context.Context, d job.Data, column string) (bool, error) {
+	joins, err := source.Joins(ctx, d)
+	return slices.ContainsFunc(joins, func(j source.Joined) bool { return schema.HasColumn(j.Names, column) }), err
+}
+
 // CopySideTables reads the files of a job's side tables, and returns the copy of each: see job.Copies. It refuses a table that the model
 // could not be served with.
 func CopySideTables(ctx context.Context, d job.Data) (copies [][]byte, err error) {

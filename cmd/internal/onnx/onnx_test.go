@@ -347,6 +347,34 @@ func TestTextsAsInputs(t *testing.T) {
 	}
 }
 
+// TestTextsOfPandas: it writes a missing value as a word, and an integer as a float if its column has gaps.
+func TestTextsOfPandas(t *testing.T) {
+	for name, settings := range map[string][]string{"pandas": {}, "pandas_own_missing": {"spec.data.missing=[none]", "spec.embedding={method: hash, buckets: 5}"}} {
+		m := newMade(t, append(settings, "spec.data.fields=[{name: user}, {name: age}, {name: tags, separator: '|'}]")...)
+		d := m.job.Spec.Data.ToScore([]string{filepath.Join(m.dir, "test.csv")})
+		dir := filepath.Join(m.dir, "onnx")
+		if _, err := Write(t.Context(), dir, trained.Single(m.from, m.job), Options{Values: &d}); err != nil {
+			t.Fatal(err)
+		}
+		words, floats := 0, 0
+		for _, r := range m.records {
+			for c, text := range r {
+				if _, err := strconv.Atoi(text); err == nil && m.columns[c] == "age" {
+					r[c] += ".0"
+					floats++
+				} else if text == "" {
+					r[c] = []string{"nan", "None", "<NA>"}[words%3]
+					words++
+				}
+			}
+		}
+		if words < 3 || floats == 0 {
+			t.Fatalf("the records have %d missing values and %d integers", words, floats)
+		}
+		m.compare(t, dir, name)
+	}
+}
+
 // TestWeightsOfValues: libffm files have one for every value.
 func TestWeightsOfValues(t *testing.T) {
 	m := newMadeOf(t, "1 0:3:0.5 0:4:2 1:7:1\n0 0:4:-1 1:8:3 1:9:0.25\n1 1:7:1\n0 0:3:1\n",
@@ -385,7 +413,7 @@ func TestTextsOfLists(t *testing.T) {
 		}
 	}
 	h := shard.NewHasher("f")
-	if want := map[string]shard.Key{"a": h.String("a"), "b c": h.String("b c"), "17": h.Int(17), "null": h.Missing(), "": h.Missing()}; !maps.Equal(v.keys, want) {
+	if want := map[string]shard.Key{"a": h.String("a"), "b c": h.String("b c"), "17": h.Int(17), "17.0": h.Int(17), "null": h.Missing(), "": h.Missing()}; !maps.Equal(v.keys, want) {
 		t.Errorf("%v, want %v", v.keys, want)
 	}
 	if err := v.add("a", true); err == nil {

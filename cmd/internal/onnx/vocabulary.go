@@ -47,8 +47,10 @@ func readValues(ctx context.Context, d job.Data, lists map[string]bool) (map[str
 		if err != nil {
 			return nil, err
 		}
-		if err := v.addItem(f.Padding); err != nil {
-			return nil, err
+		for _, text := range append(d.AllMissing(), f.Padding) {
+			if err := v.addItem(text); err != nil {
+				return nil, err
+			}
 		}
 		all[f.Name], fields = v, append(fields, v)
 		if !slices.Contains(columns, f.Column) {
@@ -142,7 +144,9 @@ func (v *vocabulary) addItem(text string) error {
 		return nil
 	}
 	for _, other := range v.reader.Spellings(0, text) {
-		_ = v.addText(other) // a spelling that fathom refuses stays unknown
+		if other != text {
+			_ = v.addText(other) // a spelling that fathom refuses stays unknown
+		}
 	}
 	return v.addText(text)
 }
@@ -156,6 +160,10 @@ func (v *vocabulary) addText(text string) error {
 	v.keys[text] = v.read.Keys[0]
 	return nil
 }
+
+// pandasMissing are the strings that the missing values of pandas turn into. They are missing even if the job does not list them,
+// unless the model has learned them as values.
+var pandasMissing = []string{"nan", "None", "<NA>", "NaT"}
 
 // setTexts keeps the texts that the model can tell apart: those that have a row or begin with one of
 // their own, and those that mean that there is none.
@@ -176,6 +184,11 @@ func (b *builder) setTexts(all map[string]*vocabulary) error {
 		}
 		for text, k := range v.keys {
 			if k == missing {
+				v.keys[text] = noKey
+			}
+		}
+		for _, text := range pandasMissing {
+			if k, ok := v.keys[text]; !ok || !known[k] {
 				v.keys[text] = noKey
 			}
 		}

@@ -39,7 +39,7 @@ func NewFew(ctx context.Context, models *trained.Models) (f *Few, err error) {
 	if data.Retrieval() != nil || !job.FormatNamed(data.Format).Columns || slices.ContainsFunc(data.Fields, func(f job.Field) bool { return f.Sequence != "" }) {
 		return &Few{}, nil
 	}
-	f = &Few{outputs: first.Job.Head().Columns(), checks: dataset.NumberChecks(data, first.Manifest.MissingShares())}
+	f = &Few{outputs: first.Job.Head().Columns(), checks: dataset.ScoringChecks(data, first.Manifest.MissingShares())}
 	if f.values, err = request.NewValues(data); err != nil {
 		return nil, err
 	}

@@ -44,6 +44,9 @@ type Options struct {
 	Explain    bool
 	Background *job.Data
 	Log        *slog.Logger
+	// RefusesEmpty makes a column that has gone empty an error, unless AllowEmpty has it or "*".
+	RefusesEmpty bool
+	AllowEmpty   []string
 	// Before may be closed Predictions of the same models, whose networks and buffers are taken over.
 	Before *Predictions
 	// Complete, unless it is nil, returns the same records with all columns of the model, and a warning or "".

@@ -93,6 +93,9 @@ func (d *Draft) writeFiles(w *writer) {
 	if d.data.Header != nil && !*d.data.Header {
 		w.line(2, "header: false  # columns are named by their number, from 0")
 	}
+	if d.data.Width > 0 {
+		w.line(2, fmt.Sprintf("width: %d  # a file to score has this many columns, or lacks the label", d.data.Width))
+	}
 	if len(d.data.Missing) > 0 {
 		w.line(2, "missing: "+list(d.data.Missing))
 	}

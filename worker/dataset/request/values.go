@@ -253,6 +253,12 @@ func (v *Values) checkSingle(f *schema.Field, weighted bool) {
 // It is for who can only look texts up. Each has to be read by itself: it need not have the key of the given one.
 func (v *Values) Spellings(column int, text string) (all []string) {
 	normal := v.e.Schema.Normal.Value(new([]byte), []byte(text))
+	if len(normal) > 0 {
+		all = append(all, string(normal))
+	}
+	if _, err := strconv.ParseInt(string(normal), 10, 54); err == nil { // pandas turns integers with gaps into floats
+		all = append(all, string(normal)+".0")
+	}
 	for _, i := range v.readers[column] {
 		speller := v.e.Schema.Fields[i].Speller
 		if speller == nil && !strings.ContainsAny(text, ".:") { // ids and words

@@ -70,6 +70,7 @@ preserves dot products and distances. Align every field that is used in the same
 	cmd.Flags().StringVarP(&f.format, "output", "o", "csv", "output format: csv, json (one object per line), parquet or arrow; inferred from the extension of --out if omitted")
 	f.addEscapeFormulas(cmd)
 	f.reading.Add(cmd)
+	f.values.add(cmd)
 	return cmd
 }
 

@@ -90,6 +90,7 @@ scores of another program. The files may be larger than memory. See docs/evaluat
 	cmd.Flags().StringVarP(&f.format, "output", "o", "table", "output format: table, json or html; inferred from the extension of --out if omitted")
 	f.addCatalog(cmd)
 	f.reading.Add(cmd)
+	f.values.add(cmd)
 	return cmd
 }
 

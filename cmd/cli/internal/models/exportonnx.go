@@ -102,7 +102,7 @@ func valuesOf(ctx context.Context, d job.Data, files []string, encoding string) 
 	if d.Root, err = bucket.Absolute(""); err != nil {
 		return d, err
 	}
-	d.Train, d.Valid, d.Test, d.Holdout = nil, nil, files, nil
+	d = d.ToScore(files)
 	d.Encoding = cmp.Or(encoding, d.Encoding)
 	return dataset.Fit(ctx, d)
 }

@@ -27,6 +27,8 @@ type predictFlags struct {
 	model, split, root, out, format, part string
 	files, keep, background, tables       []string
 	reading                               app.ReadFlags
+	values                                valueFlags
+	allowEmpty                            []string
 	escapeFormulas, explain               bool
 	// compares says that a second model may be the one to read a file of --catalog.
 	compares bool
@@ -79,9 +81,11 @@ see docs/scaling.md. The outputs of parts 0 to N-1 have all records, in their or
 	cmd.Flags().StringVar(&f.part, "part", "", "score only part I of N, written I/N and counted from 0: a share of the files, or of the records if there are fewer than N files")
 	cmd.Flags().BoolVar(&f.explain, "explain", false, "add the Shapley value of every input column; a record then costs about 2,000 predictions")
 	cmd.Flags().StringArrayVar(&f.background, "background", nil, "`FILE` with typical records for --explain to compare with, of which it takes 32 (default: one record of missing values)")
+	cmd.Flags().StringArrayVar(&f.allowEmpty, "allow-empty", nil, "`COLUMN` that may have no value in any record, although training mostly had one, or * for all (repeatable)")
 	f.addEscapeFormulas(cmd)
 	f.addCatalog(cmd)
 	f.reading.Add(cmd)
+	f.values.add(cmd)
 	return cmd
 }
 
@@ -180,6 +184,7 @@ func runPredict(ctx context.Context, a *app.App, f *predictFlags) (err error) {
 	kept := cmp.Or(residentOf(ctx), &resident{})
 	o := predict.Options{Format: f.format, Keep: f.keep, Formulas: predict.Formulas{Escape: f.escapeFormulas}, Part: part,
 		Reported: f.split, Explain: f.explain, Background: background, Log: a.WarningLog(), Before: kept.scorer}
+	o.RefusesEmpty, o.AllowEmpty = f.split == "", f.allowEmpty
 	if d.Events != nil && f.split == "" {
 		pairs := &completer{model: f.model}
 		defer func() { err = errors.Join(err, pairs.close()) }()
@@ -231,9 +236,9 @@ func (f *predictFlags) data(ctx context.Context, d job.Data) (_ job.Data, split 
 	if d.Format == job.FormatSynthetic {
 		return d, "", fault.Input(errors.New("the model was trained on generated data, which have no files: use --split test"))
 	}
-	// Every record gets its line, so a bad one is an error.
-	d.Train, d.Valid, d.Test, d.Holdout, d.MaxBadRecords = nil, nil, f.files, nil, 0
-	d = d.AsPairs()
+	d = d.ToScore(f.files).AsPairs()
+	d.MaxBadRecords = 0 // every record gets its line
+	f.values.apply(&d)
 	f.reading.Apply(&d)
 	if f.reading.Format == "" && f.reading.Delimiter == "" {
 		d, err = dataset.Fit(ctx, d)

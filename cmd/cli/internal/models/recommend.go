@@ -86,6 +86,7 @@ docs/retrieval.md.`,
 	flags.StringVarP(&f.format, "output", "o", "csv", "output format: csv or json (one object per line); inferred from the extension of --out if omitted")
 	f.addEscapeFormulas(cmd)
 	f.reading.Add(cmd)
+	f.values.add(cmd)
 	return cmd
 }
 

@@ -23,10 +23,11 @@ EXIT_INPUT = 64
 STOP_SECONDS = 20
 WARNINGS_REMEMBERED = 1000
 
-# The flags of init that messages name, and their arguments.
+# The flags of init and predict that messages name, and their arguments.
 ARGUMENTS = {"type": "types", "column": "columns", "label-delay": "label_delay"} | {
     flag: flag.replace("-", "_")
     for flag in ["label", "positive-label", "clock", "events", "catalog", "weight", "group", "delimiter", "encoding", "decimal"]
+    + ["format", "quotes", "missing", "date-order", "allow-empty"]
 }
 _FLAGS = re.compile(rf'"[^"\n]*"|\bfathom [a-z]+ [^;\n]*|(?<![\w-])--({"|".join(ARGUMENTS)})(?![\w-])')
 

@@ -232,7 +232,7 @@ class Model:
 
         The result is a Series for pandas and Polars, and otherwise an Arrow array. A model with several tasks or classes
         gives a table, with a column for each, and so does `keep`, which names columns of the data to copy.
-        Options are flags that say how to read files, such as delimiter=";". The model of an event log needs only the log's columns
+        Options are flags that say how to read files, such as missing="-". The model of an event log needs only the log's columns
         of the user and the item. A model with side tables needs only their keys, and `catalog` is a newer table or a list of them.
         """
         self._check_keys(data)

@@ -205,7 +205,7 @@ class _Estimator(BaseEstimator):
 
     def _predict(self, X: Data) -> Any:
         check_is_fitted(self, "model_")
-        return self.model_.predict(self._table(X, reset=False))
+        return self.model_.predict(self._table(X, reset=False), allow_empty="*")  # the interface has no place for that option
 
 
 class FathomClassifier(ClassifierMixin, _Estimator):

@@ -97,7 +97,7 @@ func isNumber(id arrow.Type) bool {
 // TimeOfText returns the time in a row's text.
 func (e *Encoder) TimeOfText(row int, f *schema.Field, v []byte) float64 {
 	e.checkZone(row, f, v) // the normal form is in UTC
-	if v = e.Schema.Normal.Value(&e.text, v); len(v) == 0 {
+	if v = e.Schema.Normal.Value(&e.text, v); len(v) == 0 || e.Schema.Normal.IsPlaceholder(v) {
 		return math.NaN()
 	}
 	e.checkDays(row, f, v)

@@ -32,6 +32,9 @@ import (
 //
 // A nil normalizer leaves every text as it is (job.RulesFirst).
 type Normalizer struct {
+	// Placeholders says that NA and ? are missing where they can be nothing else: see IsPlaceholder.
+	Placeholders bool
+
 	timestamps bool
 	missing    map[string]bool // in their normal form
 	Numbers    []float64       // those that are numbers

@@ -1,6 +1,7 @@
 package normal
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"strconv"
@@ -13,6 +14,15 @@ import (
 
 // Absent reports whether a number means that there is none.
 func (n *Normalizer) Absent(x float64) bool { return n != nil && slices.Contains(n.Numbers, x) }
+
+// IsPlaceholder reports whether a text stands for no value in a column of numbers, times or labels. As a category, it is a value.
+func (n *Normalizer) IsPlaceholder(v []byte) bool {
+	if n == nil || !n.Placeholders {
+		return false
+	}
+	v = bytes.TrimSpace(v)
+	return string(v) == "NA" || string(v) == "?"
+}
 
 // Number parses a number; a text that means that there is none is NaN, and a bool is 1
 // or 0, as in a column of bools.
@@ -51,6 +61,9 @@ func (n *Normalizer) Remedy(text string) string {
 func (n *Normalizer) Label(buf *[]byte, v []byte) string {
 	if n == nil {
 		return string(v)
+	}
+	if n.IsPlaceholder(v) {
+		return ""
 	}
 	text := string(n.Value(buf, v))
 	if number, signed := strings.CutPrefix(text, "+"); signed {

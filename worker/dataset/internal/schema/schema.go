@@ -140,6 +140,7 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 	s := &Schema{Label: cmp.Or(d.Label, "label"), Rules: max(d.Rules, job.RulesFirst), Sparse: Sparse(d.Format)}
 	if s.Rules >= job.RulesNormal {
 		s.Normal = normal.New(d.Missing, s.Rules)
+		s.Normal.Placeholders = d.Scored != nil
 	}
 	s.DateOrder, s.Retrieval = d.DateOrder, d.Retrieval() != nil && len(d.Catalog) > 0
 	s.Missing = slices.DeleteFunc(slices.Clone(d.Missing), func(t string) bool { return t == "" || slices.Contains(job.MissingTexts(), t) })

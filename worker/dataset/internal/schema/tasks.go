@@ -47,11 +47,7 @@ func (s *Schema) addTasks(d job.Data, read func(column string) int) (err error) 
 			Lacking: of.Column == "" || slices.Contains(d.Lacking, of.Column), Binary: of.Type == model.Binary || of.Type == model.Retrieval, Unsigned: of.Loss != model.Squared,
 			Given: slices.IndexFunc(s.Tasks, func(t Task) bool { return t.Name == of.Given }), Classes: map[shard.Key]int{}}
 		if t.Normal = s.Normal; s.Normal != nil && len(of.Classes) > 0 {
-			missing := d.Missing
-			if len(missing) == 0 {
-				missing = job.MissingTexts()
-			}
-			t.Normal = normal.New(append(slices.DeleteFunc(slices.Clone(missing), func(text string) bool { return slices.Contains(of.Classes, text) }), ""), s.Rules)
+			t.Normal = normal.New(append(slices.DeleteFunc(d.AllMissing(), func(text string) bool { return slices.Contains(of.Classes, text) }), ""), s.Rules)
 		}
 		if t.Absent = t.Normal.Keys(t.Hash); !t.Lacking {
 			t.Col = read(t.Column)

@@ -47,8 +47,11 @@ func openCSV(f File, d job.Data, s *schema.Schema) (Source, error) {
 		return nil, err
 	}
 	t := &textFile{File: f, dialect: c, line: 1}
-	if err := t.readHeader(c, d.Header == nil || *d.Header); err != nil {
+	if err := t.readHeader(c, d.Header == nil || *d.Header, d.Scored); err != nil {
 		return nil, err
+	}
+	if d.Scored != nil {
+		c.syn.recordMark = c.syn.delim
 	}
 	if s == nil {
 		return t, nil

@@ -2,20 +2,21 @@ package source
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 )
 
 // readHeader takes the names of the columns from the first record, or counts
 // its columns if the file has no header. A line before it may name the delimiter, as
 // Excel has it.
-func (t *textFile) readHeader(c *csvDialect, header bool) error {
+func (t *textFile) readHeader(c *csvDialect, header bool, scored *job.ScoredFiles) error {
 	in, err := t.Open()
 	if err != nil {
 		return err
@@ -78,14 +79,13 @@ func (t *textFile) readHeader(c *csvDialect, header bool) error {
 		values = c.namesOf(values, w)
 	}
 	c.syn.single = len(values) == 1
-	for i, v := range values {
-		if !header {
-			v = strconv.Itoa(i)
-		}
-		c.names = append(c.names, v)
-	}
 	if c.hint = otherDelimiter(text, c.syn.delim); c.hint == "" {
 		c.hint = titled(values)
+	}
+	if header {
+		c.names = values
+	} else if c.names, err = scored.ColumnNames(len(values)); err != nil {
+		return t.Bad("%s", cmp.Or(otherDelimiter(text, c.syn.delim), err.Error()))
 	}
 	return nil
 }

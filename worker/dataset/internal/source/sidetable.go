@@ -95,7 +95,7 @@ type tableReading struct {
 // loadSideTable reads the copy of a job's i-th side table if there is one, and otherwise the table's own files.
 func loadSideTable(ctx context.Context, d job.Data, i int) (_ *SideTable, err error) {
 	r := tableReading{spec: d.SideTables[i], data: d}
-	r.data.SideTables, r.data.TestShare, r.data.Header = nil, job.Share{}, nil
+	r.data.SideTables, r.data.TestShare, r.data.Header, r.data.Scored = nil, job.Share{}, nil, nil
 	patterns, name := r.spec.Files, fmt.Sprint(d.Rules, d.Missing)
 	in := NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only

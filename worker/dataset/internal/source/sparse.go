@@ -317,6 +317,15 @@ func openSparse(f File, of job.Data, s *schema.Schema) (Source, error) {
 		return nil, err
 	}
 	defer in.Close()
+	if of.Scored != nil {
+		labelled, err := StartsWithLabel(f)
+		if err != nil {
+			return nil, err
+		}
+		if !labelled { // a record without features is then an empty line
+			d.syn.recordMark = '\n'
+		}
+	}
 	t := &textFile{File: f, dialect: d, line: 1}
 	if t.start, err = textStart(in, &t.File); err == nil && d.syn.normal {
 		d.syn.returns, err = endsInReturns(in, t.start)

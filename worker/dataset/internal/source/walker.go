@@ -27,6 +27,8 @@ type syntax struct {
 	returns bool
 	// single says that there is one column, so that an empty line is a record.
 	single bool
+	// recordMark, unless it is 0, makes a line without values a record if the line has this byte.
+	recordMark byte
 	// header is the first line, which is there again where files were joined.
 	header []byte
 }
@@ -198,7 +200,7 @@ func (s *syntax) skips(record []byte) bool {
 			return b == '#' && s.comments || s.repeats(record)
 		}
 	}
-	return true
+	return s.recordMark == 0 || bytes.IndexByte(record, s.recordMark) < 0
 }
 
 // repeats reports whether a record is the header again.
