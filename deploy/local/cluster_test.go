@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/fathom-train/fathom/deploy/plan"
+	"github.com/fathom-train/fathom/ps/machine"
 )
 
 // patience bounds what a test waits for; it is only reached by a failure.
@@ -258,6 +259,9 @@ func TestAResourceLimitIsNamedAtTheFirstDeath(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer syscall.Setrlimit(syscall.RLIMIT_FSIZE, &was)
+	if limit := machine.LimitBehind(`time=0 level=INFO msg="no shared memory" error="file too large"`); limit != "" {
+		t.Errorf("what a process has survived is blamed: %s", limit)
+	}
 	o := options(t)
 	_, err := Start(t.Context(), planOf(process("ps-0", plan.PS, "panic", syscall.EFBIG.Error())), o)
 	if err == nil || !strings.Contains(err.Error(), "ulimit -f") || strings.Contains(err.Error(), ".go:") {

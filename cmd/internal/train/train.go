@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/ps/machine"
 	"github.com/fathom-train/fathom/worker/finish"
 	"github.com/fathom-train/fathom/worker/report"
 )
@@ -112,6 +113,9 @@ func Follow(ctx context.Context, c control.API, name string, p progress.Progress
 	err := c.Watch(ctx, name, func(s *proto.JobStatus) error {
 		last = s
 		p.Status(s)
+		if machine.LimitBehind(s.GetDetail()) != "" { // unlike a full disk, that does not pass
+			return fmt.Errorf("job %s cannot go on: %s", name, s.GetDetail())
+		}
 		return nil
 	})
 	switch {
