@@ -1237,6 +1237,13 @@ spec:
                       calibration and all metrics. Only their ratios matter. Supported
                       for csv, tsv, jsonl, parquet, arrow and synthetic data.
                     type: string
+                  width:
+                    description: The number of columns in training files without a
+                      header. It tells whether a file to score lacks the label. `fathom
+                      init` sets it.
+                    maximum: 1099511627776
+                    minimum: 0
+                    type: integer
                 type: object
               defaults:
                 description: '`none` turns off the rules for omitted settings, so
