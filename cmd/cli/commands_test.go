@@ -85,7 +85,7 @@ func TestCommandLineFaults(t *testing.T) {
 		{"status --nonsense", "nonsense"},
 		{"status -o yaml", "text or json"},
 		{"status", "FATHOM_COORDINATOR"},
-		{"submit", "usage: fathom submit JOB.yaml"},
+		{"submit", "usage: fathom submit (JOB.yaml | DATA...)"},
 		{"cancel a b", "accepts 1 arg"},
 		{"coordinator --name c", "etcd"},
 		{"ps --name a", "data-dir"},
