@@ -87,9 +87,10 @@ func (c Candidate) ByOwnScores() *report.Verdict {
 	return &report.Verdict{Failures: c.WorseThanConstant}
 }
 
-// ByScores is ByOwnScores, but also fails a model that is clearly behind its linear baseline.
+// ByScores is ByOwnScores, but also fails a model that is clearly behind its linear baseline. A follower's model is spared: no
+// file is to blame for that, and the follower would be left without a model.
 func (c Candidate) ByScores(ctx context.Context) (_ *report.Verdict, err error) {
-	if len(c.WorseThanConstant) == 0 && c.Baseline != nil && c.Job.Checks(job.CheckModelLogLoss) {
+	if len(c.WorseThanConstant) == 0 && c.Baseline != nil && !c.Followed && c.Job.Checks(job.CheckModelLogLoss) {
 		c.WorseThanConstant, err = c.Baseline(ctx)
 	}
 	return c.ByOwnScores(), err

@@ -107,7 +107,7 @@ func (r *Result) AddLinear(l *Linear, j *job.Job) {
 			splits, figures = append(splits, split), lead
 		}
 	}
-	if len(splits) == 0 || j.Checks(job.CheckModelLogLoss) && r.BehindLinear(l, j) != nil { // the gate's failure says it all
+	if len(splits) == 0 {
 		return
 	}
 	if len(splits) > 1 {
@@ -140,7 +140,7 @@ const aucBehind = 0.015
 const judgedEpochs = 5
 
 // BehindLinear returns a failure if the model is clearly behind a linear baseline, which may be nil, on the validation records:
-// in the AUC by more than aucBehind, and in the log loss by more than chance explains.
+// in the AUC by more than aucBehind, and in the log loss by more than chance explains. Any test records must show a lead too.
 func (r *Result) BehindLinear(l *Linear, j *job.Job) []GateFailure {
 	if l == nil || !monitor.TrueOdds(j, nil) || j.Spec.Data.Group != "" { // with groups, only the order within each counts
 		return nil
@@ -150,6 +150,10 @@ func (r *Result) BehindLinear(l *Linear, j *job.Job) []GateFailure {
 	}
 	q, linear := r.Measured()["valid"], l.Scores["valid"]
 	if linearLead(q, linear) == "" || linear.AUC-float64(q.AUC) <= aucBehind {
+		return nil
+	}
+	// The records of one day are alike, so a few validation days can favor either model by more than their records suggest.
+	if later, tested := l.Scores["test"]; tested && linearLead(r.Measured()["test"], later) == "" {
 		return nil
 	}
 	return []GateFailure{{Check: job.CheckModelLogLoss, Reason: fmt.Sprintf(

@@ -58,7 +58,7 @@ func TestOnlyAModelThatIsClearlyBehindItsBaselineFails(t *testing.T) {
 		linear       *Linear
 		warns, fails bool
 	}{
-		"far behind":              {10_000, linearWith(0.62, 0.67), false, true},
+		"far behind":              {10_000, linearWith(0.62, 0.67), true, true},
 		"a small table":           {300, linearWith(0.65, 0.64), false, false},
 		"an additive table":       {100_000, linearWith(0.607, 0.675), true, false},
 		"only poorly calibrated":  {100_000, linearWith(0.59, 0.66), true, false},
@@ -70,6 +70,17 @@ func TestOnlyAModelThatIsClearlyBehindItsBaselineFails(t *testing.T) {
 		if failures := r.BehindLinear(c.linear, defaultJob()); (failures != nil) != c.fails || (r.Warnings != nil) != c.warns {
 			t.Errorf("%s: the failures are %v, and the warnings %q", name, failures, r.Warnings)
 		}
+	}
+}
+
+func TestALeadThatTheTestRecordsRefuteFailsNoModel(t *testing.T) {
+	r, far := behind(10_000), linearWith(0.7, 0.6)
+	r.Metrics["test"], far.Scores["test"] = r.Metrics["valid"], far.Scores["valid"]
+	if r.BehindLinear(far, defaultJob()) == nil {
+		t.Error("a model that is behind on both splits passes")
+	}
+	if far.Scores["test"] = (Scores{AUC: 0.55, LogLoss: 0.69}); r.BehindLinear(far, defaultJob()) != nil {
+		t.Error("a model that leads on the test records fails")
 	}
 }
 
