@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"compress/gzip"
 	"compress/zlib"
-	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"log"
 	"log/slog"
@@ -14,40 +14,90 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
-// TestBodiesAreBounded: who announces more than there is room for is told to come again.
+// TestBodiesAreBounded: a request for which there is no room is told to come again, and small ones have more room than large ones.
 func TestBodiesAreBounded(t *testing.T) {
 	place := t.TempDir()
 	publish(t, place, "1", 1, 0.5)
-	_, url := following(t, place)
-	ask(t, url)
-	bodies.Add(bodiesMax)
-	r, err := http.Post(url+"/v1/predict", "application/json", strings.NewReader(`{"records": [{"page": "a"}]}`))
+	s, url := serving(t, Config{Models: []Source{{Location: place}}})
+	go s.grpc.Serve(s.listeners[1]) // it ends with Stop
+	defer s.grpc.Stop()
+	_, address := s.Addresses()
+	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Body.Close()
-	if r.StatusCode != http.StatusTooManyRequests || r.Header.Get("Retry-After") == "" {
-		t.Errorf("status %d, header %v", r.StatusCode, r.Header)
+	defer conn.Close()
+	client := proto.NewGRPCInferenceServiceClient(conn)
+	stream, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/inference.GRPCInferenceService/ModelStreamInfer")
+	if err != nil {
+		t.Fatal(err)
 	}
-	s := &Server{metrics: newMetrics(nil)}
-	call := func(context.Context, any) (any, error) { return nil, nil }
-	if _, err := s.call(t.Context(), &proto.ModelInferRequest{Id: "7"}, nil, call); status.Code(err) != codes.ResourceExhausted {
-		t.Errorf("a call of gRPC: %v", err)
+	for _, c := range []struct {
+		taken   int64
+		size    int
+		refused bool
+	}{
+		{bodiesMax(), 10, true},
+		{bodiesMax() * 3 / 4, 3 << 20, true},
+		{bodiesMax() * 3 / 4, 100_000, false},
+		{0, 3 << 20, false},
+	} {
+		bodies.Add(c.taken)
+		padding := strings.Repeat(" ", c.size)
+		r, err := http.Post(url+"/v1/predict", "application/json", strings.NewReader(`{"records": [{"page": "a"}]}`+padding))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Body.Close()
+		if refused := r.StatusCode == http.StatusTooManyRequests && r.Header.Get("Retry-After") != ""; refused != c.refused {
+			t.Errorf("%+v: status %d, header %v", c, r.StatusCode, r.Header)
+		}
+		infer := &proto.ModelInferRequest{RawInputContents: [][]byte{[]byte(padding)}}
+		_, plain := client.ModelInfer(t.Context(), infer)
+		_, packed := client.ModelInfer(t.Context(), infer, grpc.UseCompressor("gzip"))
+		_, other := client.ModelReady(t.Context(), &proto.ModelReadyRequest{Version: padding})
+		for _, err := range []error{plain, packed, other} {
+			if refused := status.Code(err) == codes.ResourceExhausted; refused != c.refused {
+				t.Errorf("%+v: a call of gRPC: %v", c, err)
+			}
+		}
+		var streamed wrapperspb.StringValue // the first field of the response is its error
+		if err := errors.Join(stream.SendMsg(infer), stream.RecvMsg(&streamed)); err != nil || (streamed.Value == engine.ErrBusy.Error()) != c.refused {
+			t.Errorf("%+v: a stream: %q, %v", c, streamed.Value, err)
+		}
+		if n := bodies.Add(-c.taken); n != 0 {
+			t.Errorf("%+v: %d bytes are still held", c, n)
+		}
 	}
-	bodies.Add(-bodiesMax)
-	if _, err := s.call(t.Context(), &proto.ModelInferRequest{Id: "7"}, nil, call); err != nil {
-		t.Error(err)
+	huge := &proto.ModelInferRequest{RawInputContents: [][]byte{make([]byte, RequestBytesMax)}}
+	for _, compressor := range []string{"identity", "gzip"} {
+		if _, err := client.ModelInfer(t.Context(), huge, grpc.UseCompressor(compressor)); status.Code(err) != codes.ResourceExhausted || !strings.Contains(err.Error(), "send fewer") {
+			t.Errorf("a call that is too large, with %s: %v", compressor, err)
+		}
 	}
-	ask(t, url)
-	if n := bodies.Load(); n != 0 {
-		t.Errorf("%d bytes are still held", n)
+}
+
+func TestABodyHoldsItsWholeBufferAndOnlyASnugOneIsKept(t *testing.T) {
+	for _, size := range []int{0, 100, 70_000, 3 << 20} {
+		var s share
+		body, err := s.readAll(nil, strings.NewReader(strings.Repeat("x", size)), -1)
+		if err != nil || len(body) != size || bodies.Load() != int64(cap(body)) {
+			t.Errorf("%d bytes: %d in a buffer of %d hold %d, %v", size, len(body), cap(body), bodies.Load(), err)
+		}
+		s.release()
+		if reusable(body) != (size < 1<<20) || size > 100 && reusable(body[:100]) {
+			t.Errorf("%d bytes: the wrong buffer is kept", size)
+		}
 	}
 }
 
@@ -56,7 +106,7 @@ func TestWhoAnnouncesNothingHoldsNothing(t *testing.T) {
 	place := t.TempDir()
 	publish(t, place, "1", 1, 0.5)
 	_, url := following(t, place)
-	for range 2 * bodiesMax / RequestBytesMax { // so many are under way
+	for range 2 * bodiesMax() / RequestBytesMax { // so many are under way
 		body, more := io.Pipe()
 		defer more.Close()
 		go http.Post(url+"/v1/predict", "application/json", body) // its end is of no interest

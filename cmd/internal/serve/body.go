@@ -9,9 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"strconv"
 	"sync"
-	"sync/atomic"
 
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
@@ -19,7 +17,7 @@ import (
 
 // exchange has the reusable buffers of one HTTP request and its response.
 type exchange struct {
-	body bytes.Buffer
+	body []byte
 	// unread is the part of the body that the reader has not reached.
 	unread bytes.Buffer
 	reader reader
@@ -30,70 +28,45 @@ type exchange struct {
 
 var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 
-// bodies is the total size of all open requests, over HTTP and gRPC. It is limited to bodiesMax, so that many
-// clients together cannot exhaust the memory.
-var bodies atomic.Int64
-
-const bodiesMax = 512 << 20
-
-// share is one request's part of bodies.
-type share struct{ bytes int64 }
-
-// hold adds n bytes.
-func (s *share) hold(n int64) error {
-	s.bytes += n
-	if bodies.Add(n) > bodiesMax {
-		return engine.ErrBusy
+// finish frees the body's room. Call it before writing the response, because a client may read slowly.
+func (x *exchange) finish() {
+	x.release()
+	if !reusable(x.body) {
+		*x = exchange{answer: x.answer} // the readers point into the body
 	}
-	return nil
-}
-
-// release returns the bytes. Call it before writing the response, because a client may read slowly.
-func (s *share) release() {
-	bodies.Add(-s.bytes)
-	s.bytes = 0
 }
 
 // close returns the exchange to the pool.
 func (x *exchange) close() {
-	x.release()
-	exchanges.Put(x)
-}
-
-// holding charges the bytes that it reads to a share.
-type holding struct {
-	from io.Reader
-	by   *share
-}
-
-func (h holding) Read(b []byte) (int, error) {
-	n, err := h.from.Read(b)
-	if full := h.by.hold(int64(n)); full != nil {
-		return n, full
+	x.finish()
+	if cap(x.answer) <= keptBytes {
+		exchanges.Put(x)
 	}
-	return n, err
 }
 
 // read reads the body of a request.
-func (x *exchange) read(w http.ResponseWriter, r *http.Request) error {
-	x.body.Reset()
-	from := http.MaxBytesReader(w, r.Body, RequestBytesMax)
+func (x *exchange) read(w http.ResponseWriter, r *http.Request) (err error) {
+	sent := http.MaxBytesReader(w, r.Body, RequestBytesMax)
+	from, size := sent, r.ContentLength
 	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
-		unpacked, err := unpack(encoding, from)
-		if err != nil {
+		if from, err = unpack(encoding, sent); err != nil {
 			return err
 		}
-		from = http.MaxBytesReader(w, unpacked, RequestBytesMax)
+		size = -1
 	}
-	x.body.Grow(int(min(max(r.ContentLength, 0), 1<<20)) + bytes.MinRead)
-	_, err := x.body.ReadFrom(holding{from, &x.share})
-	if large := new(http.MaxBytesError); errors.As(err, &large) {
-		return failure{http.StatusRequestEntityTooLarge, errors.New("the request has more than " + strconv.Itoa(RequestBytesMax) + " bytes: send fewer records at a time")}
+	if x.body, err = x.readAll(x.body, from, size); err == nil {
+		return nil
 	}
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return failure{http.StatusRequestTimeout, fmt.Errorf("the request took longer than %v to arrive", readTimeout)}
+	x.release()
+	if errors.Is(err, engine.ErrBusy) || errors.Is(err, errTooLarge) {
+		_, _ = io.Copy(io.Discard, sent) // most clients read no answer until they have sent all; the refusal holds whatever comes
 	}
-	if errors.Is(err, io.ErrUnexpectedEOF) {
+	switch {
+	case errors.As(err, new(*http.MaxBytesError)):
+		return errTooLarge
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return errTooSlow
+	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the request body is truncated")
 	}
 	return err

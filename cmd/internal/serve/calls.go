@@ -7,48 +7,35 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
-	grpcproto "google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/protowire"
+	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
-// codec is the protobuf codec, except that inference requests stay undecoded and their responses are already encoded.
-type codec struct{}
+// codec is the protobuf codec, except that the responses to inference requests are already encoded.
+type codec struct{ encoding.CodecV2 }
 
-func (codec) Name() string { return grpcproto.Name }
-
-func (codec) Marshal(v any) (mem.BufferSlice, error) {
+func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	if b, ok := v.(encoded); ok {
 		return mem.BufferSlice{mem.SliceBuffer(b)}, nil
 	}
-	return encoding.GetCodecV2(grpcproto.Name).Marshal(v)
-}
-
-func (codec) Unmarshal(data mem.BufferSlice, v any) error {
-	m, ok := v.(*message)
-	if !ok {
-		return encoding.GetCodecV2(grpcproto.Name).Unmarshal(data, v)
-	}
-	m.data = slices.Grow(m.data[:0], data.Len())[:data.Len()]
-	data.CopyTo(m.data)
-	return nil
+	return c.CodecV2.Marshal(v)
 }
 
 // encoded is an answer in the wire format.
 type encoded []byte
 
-// messages reuses the buffers of answered requests, up to keptBytes each.
+// messages reuses the buffers of answered requests.
 var messages = sync.Pool{New: func() any { return new(message) }}
 
-const keptBytes = 1 << 20
-
 func (m *message) close() {
-	if cap(m.data) <= keptBytes {
+	m.release()
+	if reusable(m.data) {
 		messages.Put(m)
 	}
 }
@@ -57,22 +44,48 @@ func (m *message) close() {
 func service() *grpc.ServiceDesc {
 	d := proto.GRPCInferenceService_ServiceDesc
 	d.Methods = slices.Clone(d.Methods)
-	for i := range d.Methods {
-		if m := &d.Methods[i]; "/"+d.ServiceName+"/"+m.MethodName == proto.GRPCInferenceService_ModelInfer_FullMethodName {
-			m.Handler = handleInfer
-		}
-	}
 	addTritonCalls(&d)
+	for i := range d.Methods {
+		m := &d.Methods[i]
+		handle := decoding(m.Handler)
+		if "/"+d.ServiceName+"/"+m.MethodName == proto.GRPCInferenceService_ModelInfer_FullMethodName {
+			handle = handleInfer
+		}
+		m.Handler = receiving(handle)
+	}
 	return &d
 }
 
-// handleInfer does what the generated handler does, with a message.
-func handleInfer(server any, ctx context.Context, receive func(any) error, between grpc.UnaryServerInterceptor) (any, error) {
-	m := messages.Get().(*message)
-	defer m.close()
-	if err := receive(m); err != nil {
-		return nil, err
+// messageHandler answers a call whose message has been received.
+type messageHandler func(server any, ctx context.Context, m *message, between grpc.UnaryServerInterceptor) (any, error)
+
+// receiving makes a call receive its message within the room for bodies.
+func receiving(handle messageHandler) grpc.MethodHandler {
+	return func(server any, ctx context.Context, _ func(any) error, between grpc.UnaryServerInterceptor) (any, error) {
+		m := messages.Get().(*message)
+		defer m.close()
+		if err := m.receive(ctx); err != nil {
+			return nil, server.(inference).s.counted(toStatus(err))
+		}
+		return handle(server, ctx, m, between)
 	}
+}
+
+// decoding gives a message to a generated handler.
+func decoding(generated grpc.MethodHandler) messageHandler {
+	return func(server any, ctx context.Context, m *message, between grpc.UnaryServerInterceptor) (any, error) {
+		decode := func(request any) error {
+			if err := pb.Unmarshal(m.data, request.(pb.Message)); err != nil {
+				return toStatus(err)
+			}
+			return nil
+		}
+		return generated(server, ctx, decode, between)
+	}
+}
+
+// handleInfer does what the generated handler does, without decoding the message.
+func handleInfer(server any, ctx context.Context, m *message, between grpc.UnaryServerInterceptor) (any, error) {
 	info := &grpc.UnaryServerInfo{Server: server, FullMethod: proto.GRPCInferenceService_ModelInfer_FullMethodName}
 	return between(ctx, m, info, func(ctx context.Context, _ any) (any, error) { return server.(inference).infer(ctx, m) })
 }
@@ -83,7 +96,7 @@ func (i inference) infer(ctx context.Context, m *message) (encoded, error) {
 		return nil, toStatus(err)
 	}
 	var outputs []model.Output
-	q, err := i.s.score(ctx, string(m.name), string(m.version), func(q *engine.Request) (err error) {
+	q, err := i.s.score(ctx, string(m.name), string(m.version), nil, func(q *engine.Request) (err error) {
 		if outputs, err = requested(q.Model().Head, m.outputs); err != nil {
 			return err
 		}

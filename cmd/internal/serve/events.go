@@ -119,7 +119,7 @@ func (s *Server) takeEvents(w http.ResponseWriter, r *http.Request) {
 	x, body := exchanges.Get().(*exchange), new(sentEvents)
 	err := x.read(w, r)
 	if err == nil {
-		err = decodeSmall(x.body.Bytes(), body, `{"events": [{"user": "u17", "item": "p3", "time": "2026-04-08T10:00:00Z"}]}`)
+		err = decodeSmall(x.body, body, `{"events": [{"user": "u17", "item": "p3", "time": "2026-04-08T10:00:00Z"}]}`)
 	}
 	defer x.close()
 	var found receipt

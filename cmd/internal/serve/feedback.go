@@ -80,7 +80,7 @@ func (s *Server) takeFeedback(w http.ResponseWriter, r *http.Request) {
 	var found receipt
 	err := x.read(w, r)
 	if err == nil {
-		found.Taken, err = s.feedbackOf.feedback.Add(ctx, standardJSON(x.body.Bytes()))
+		found.Taken, err = s.feedbackOf.feedback.Add(ctx, standardJSON(x.body))
 	}
 	if errors.Is(err, intake.ErrTooMany) {
 		err = failure{http.StatusRequestEntityTooLarge, err}

@@ -68,9 +68,13 @@ func (i inference) ModelMetadata(_ context.Context, r *proto.ModelMetadataReques
 // toStatus converts an error to a gRPC status.
 func toStatus(err error) error {
 	switch f := (failure{}); {
+	case status.Code(err) != codes.Unknown: // from the transport
+		return err
+	case errors.Is(err, errTooSlow):
+		return status.Error(codes.DeadlineExceeded, err.Error())
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return status.FromContextError(err).Err()
-	case errors.Is(err, engine.ErrBusy):
+	case errors.Is(err, engine.ErrBusy), errors.Is(err, errTooLarge):
 		return status.Error(codes.ResourceExhausted, err.Error())
 	case errors.Is(err, engine.ErrDamaged):
 		return status.Error(codes.Unavailable, err.Error())

@@ -63,9 +63,9 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 		fail(w, err)
 		return
 	}
-	q, err := s.score(r.Context(), model, version, func(q *engine.Request) error {
+	q, err := s.score(r.Context(), model, version, &x.reader, func(q *engine.Request) error {
 		identify(q, r.Header.Get(requestHeader))
-		x.unread = *bytes.NewBuffer(x.body.Bytes())
+		x.unread = *bytes.NewBuffer(x.body)
 		if err := x.reader.read(q, &x.unread, method != ""); err != nil {
 			return err
 		}
@@ -76,13 +76,8 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 		return
 	}
 	defer q.Close()
-	explanations, err := x.reader.explanations(r.Context(), q)
-	if err != nil {
-		fail(w, err)
-		return
-	}
-	x.release()
-	x.writeScores(method, q, explanations)
+	x.writeScores(method, q)
+	x.finish()
 	h := w.Header()
 	if warning := q.Unfilled.Warning(q.Model()); warning != "" {
 		h.Set(warningHeader, warning)
@@ -94,7 +89,7 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 }
 
 // writeScores puts the body of the response into x.answer.
-func (x *exchange) writeScores(method string, q *engine.Request, explanations []byte) {
+func (x *exchange) writeScores(method string, q *engine.Request) {
 	b := append(x.answer[:0], '{')
 	if id := x.reader.id; len(id) > 0 {
 		b = append(append(append(b, `"id":`...), id...), ',')
@@ -109,8 +104,9 @@ func (x *exchange) writeScores(method string, q *engine.Request, explanations []
 	default:
 		b = appendRows(append(b, `"predictions":`...), q)
 	}
-	if explanations != nil {
-		b = append(append(b, `,"explanations":`...), explanations...)
+	if x.reader.explain {
+		b = append(append(b, `,"explanations":`...), x.reader.explained...)
+		x.reader.explained = nil
 	}
 	x.answer = append(b, "}\n"...)
 }

@@ -102,6 +102,8 @@ func (f *fields) generated(of pb.Message) {
 // message is an encoded ModelInferRequest.
 type message struct {
 	data []byte
+	share
+	payload payload
 	// Set by scan. name, version and id point into data.
 	name, version, id []byte
 	strict            *proto.InferParameter // nil: not given

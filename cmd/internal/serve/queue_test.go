@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -207,5 +208,29 @@ func TestAClientThatHasLeftIsNoBadRequest(t *testing.T) {
 	failed := func(code string) float64 { return testutil.ToFloat64(s.metrics.failed.WithLabelValues(code)) }
 	if refused := testutil.ToFloat64(f.observer.refused); failed("400") != 0 || failed("499") != 1 || refused != 1 {
 		t.Errorf("%v are counted under 400, %v under 499, and %v as refused", failed("400"), failed("499"), refused)
+	}
+}
+
+// watching calls look whenever its error is asked for, as an explanation does between its steps.
+type watching struct {
+	context.Context
+	look func()
+}
+
+func (w watching) Err() error {
+	w.look()
+	return nil
+}
+
+func TestAnExplanationKeepsItsPlaceInTheQueue(t *testing.T) {
+	s := clicks(t)
+	q := &s.models["clicks"].queue
+	var taken []int
+	ctx := watching{context.Background(), func() { taken = append(taken, q.taken) }}
+	w := httptest.NewRecorder()
+	s.http.Handler.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodPost, "/v1/predict",
+		strings.NewReader(`{"records": [{"user": 17}], "explain": true, "background": [{"user": 18}]}`)))
+	if !strings.Contains(w.Body.String(), "explanations") || len(taken) == 0 || slices.Contains(taken, 0) || q.taken != 0 {
+		t.Errorf("the places taken were %v, and are %d; the answer is %s", taken, q.taken, w.Body)
 	}
 }

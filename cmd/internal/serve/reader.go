@@ -43,6 +43,8 @@ type reader struct {
 	// explain asks for explanations, and background is the JSON of the records that they compare with.
 	explain    bool
 	background []byte
+	// explained is the JSON of the explanations, once the request is scored.
+	explained []byte
 	// objection is the first thing that a strict request is refused for.
 	objection error
 

@@ -75,7 +75,7 @@ func (l *listing) find(r *http.Request, h http.Header) (err error) {
 	}
 	defer t.leave()
 	var query engine.Query
-	if l.recommendRequest, query, err = readRecommendRequest(l.exchange.body.Bytes()); err != nil {
+	if l.recommendRequest, query, err = readRecommendRequest(l.exchange.body); err != nil {
 		return err
 	}
 	l.answer.ID = string(l.ID)

@@ -148,7 +148,7 @@ func (s *Server) infer(w http.ResponseWriter, r *http.Request) error {
 	}
 	var in inferRequest
 	var outputs []model.Output
-	q, err := s.score(r.Context(), r.PathValue("model"), r.PathValue("version"), func(q *engine.Request) (err error) {
+	q, err := s.score(r.Context(), r.PathValue("model"), r.PathValue("version"), nil, func(q *engine.Request) (err error) {
 		in = inferRequest{}
 		outputs, err = in.decode(x, r.Header, q)
 		return err
@@ -157,7 +157,7 @@ func (s *Server) infer(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer q.Close()
-	x.release()
+	x.finish()
 	if warning := q.Unfilled.Warning(q.Model()); warning != "" {
 		w.Header().Set(warningHeader, warning)
 	}
@@ -167,7 +167,7 @@ func (s *Server) infer(w http.ResponseWriter, r *http.Request) error {
 
 // decode adds the inputs of a body to a request, and returns the outputs that it asks for.
 func (in *inferRequest) decode(x *exchange, h http.Header, q *engine.Request) ([]model.Output, error) {
-	head, data := x.body.Bytes(), []byte(nil)
+	head, data := x.body, []byte(nil)
 	if text := h.Get(binaryHeader); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 0 || n > len(head) {

@@ -15,7 +15,8 @@ import (
 type decoder func(*engine.Request) error
 
 // score answers a request for scores in any protocol. Unless it fails, the caller closes the result.
-func (s *Server) score(ctx context.Context, model, version string, decode decoder) (*engine.Request, error) {
+// asked is the reader that decode uses, or nil in a protocol without explanations.
+func (s *Server) score(ctx context.Context, model, version string, asked *reader, decode decoder) (*engine.Request, error) {
 	f, err := s.model(model)
 	if err != nil {
 		return nil, err
@@ -36,12 +37,19 @@ func (s *Server) score(ctx context.Context, model, version string, decode decode
 		return nil, err
 	}
 	t.note(q)
-	t.joinBatch(q.N)
+	if asked == nil || !asked.explain { // explanations cost far more than their scores, so they keep the place
+		t.joinBatch(q.N)
+	}
 	if _, err := q.Score(ctx); err != nil {
 		return nil, cmp.Or(err, q.Close())
 	}
 	if logs {
 		s.requests.add(f.name, q)
+	}
+	if asked != nil {
+		if asked.explained, err = asked.explanations(ctx, q); err != nil {
+			return nil, cmp.Or(err, q.Close())
+		}
 	}
 	return q, nil
 }

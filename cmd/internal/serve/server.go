@@ -19,9 +19,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
+	grpcproto "google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
-	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/cmd/internal/serve/intake"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -169,7 +170,7 @@ func New(ctx context.Context, c Config) (s *Server, err error) {
 	if c.Identity != nil {
 		s.http.TLSConfig = c.Identity.ServerOptional()
 	}
-	s.grpc = grpc.NewServer(append(c.Identity.Interceptors(c.Log), grpc.Creds(c.Identity.Listener()), grpc.MaxRecvMsgSize(RequestBytesMax), grpc.ChainUnaryInterceptor(s.call), grpc.ForceServerCodecV2(codec{}), grpc.NumStreamWorkers(callWorkers),
+	s.grpc = grpc.NewServer(append(c.Identity.Interceptors(c.Log), grpc.Creds(c.Identity.Listener()), grpc.ChainUnaryInterceptor(s.call), grpc.ForceServerCodecV2(codec{encoding.GetCodecV2(grpcproto.Name)}), grpc.NumStreamWorkers(callWorkers),
 		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connWindow),
 		grpc.MaxConcurrentStreams(1024), grpc.MaxHeaderListSize(identity.HeaderBytesMax), grpc.ConnectionTimeout(identity.HandshakeTimeout),
 		// Pings find clients that have stopped reading. The age limit makes clients reconnect, which picks up new
@@ -289,25 +290,18 @@ func (s *Server) Ready() error {
 	return nil
 }
 
-// call is the gRPC interceptor. It charges each message to the memory limit of requests, and counts errors.
-func (s *Server) call(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (answer any, err error) {
-	var held share
-	defer held.release()
-	var size int
-	if m, ok := request.(*message); ok {
-		size = len(m.data)
-	} else {
-		size = pb.Size(request.(pb.Message))
-	}
-	if err = held.hold(int64(size)); err != nil {
-		err = toStatus(err)
-	} else {
-		answer, err = next(ctx, request)
-	}
+// call is the gRPC interceptor.
+func (s *Server) call(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	answer, err := next(ctx, request)
+	return answer, s.counted(err)
+}
+
+// counted counts the error of a call, if it has one, and returns it.
+func (s *Server) counted(err error) error {
 	if err != nil {
 		s.metrics.failed.WithLabelValues(status.Code(err).String()).Inc()
 	}
-	return answer, err
+	return err
 }
 
 // model finds a model by its name, which may be left out when there is one.

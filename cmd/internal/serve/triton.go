@@ -71,27 +71,42 @@ func method[Request, Response any](d *grpc.ServiceDesc, name string, f func(*Ser
 
 // handleStream answers the requests of a stream in their order. One that fails does not end the stream.
 func handleStream(server any, stream grpc.ServerStream) error {
-	i, m := server.(inference), new(message)
 	for {
-		if err := stream.RecvMsg(m); errors.Is(err, io.EOF) {
+		response, err := server.(inference).answerNext(stream.Context())
+		if errors.Is(err, io.EOF) {
 			return nil
-		} else if err != nil {
-			return err
 		}
-		m.id = nil
-		scores, err := i.s.call(stream.Context(), m, nil, func(ctx context.Context, _ any) (any, error) { return i.infer(ctx, m) })
-		var response []byte // 1: the error; 2: a ModelInferResponse
+		if err == nil {
+			err = stream.SendMsg(response)
+		}
 		if err != nil {
-			response, scores = appendField(nil, 1, status.Convert(err).Message()), encoded(appendField(nil, 3, m.id))
-		}
-		response = protowire.AppendBytes(protowire.AppendTag(response, 2, protowire.BytesType), scores.(encoded))
-		if err := stream.SendMsg(encoded(response)); err != nil {
 			return err
-		}
-		if cap(m.data) > keptBytes { // an idle stream holds little memory
-			m = new(message)
 		}
 	}
+}
+
+// answerNext receives a request of a stream, and returns its response.
+func (i inference) answerNext(ctx context.Context) (encoded, error) {
+	m := messages.Get().(*message)
+	defer m.close()
+	m.id = nil
+	var scores encoded
+	err := m.receive(ctx)
+	switch {
+	case err == nil:
+		scores, err = i.infer(ctx, m)
+	case errors.Is(err, io.EOF):
+		return nil, err
+	case errors.Is(err, engine.ErrBusy):
+		err = toStatus(err)
+	default:
+		return nil, i.s.counted(toStatus(err))
+	}
+	var response []byte // 1: the error; 2: a ModelInferResponse
+	if i.s.counted(err) != nil {
+		response, scores = appendField(nil, 1, status.Convert(err).Message()), appendField(nil, 3, m.id)
+	}
+	return protowire.AppendBytes(protowire.AppendTag(response, 2, protowire.BytesType), scores), nil
 }
 
 func (s *Server) config(r *triton.ModelRequest) (*triton.ConfigResponse, error) {

@@ -3,6 +3,7 @@ package preview
 import (
 	"cmp"
 	"math"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -63,6 +64,7 @@ func (s *sample) add(rows [][]string, records []int, placeOf func(record int) pl
 	}
 	if s.bytes > s.bytesMax+s.bytesMax/16 { // sorting after every addition would be slow
 		s.thin()
+		runtime.GC() // or the dropped texts would pile up to several times the sample
 	}
 }
 

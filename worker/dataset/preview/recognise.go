@@ -22,7 +22,8 @@ import (
 )
 
 // peekRows is how many records of a file are looked at to find out how to read it.
-const peekRows = 200
+// Of long records, about peekBytes are enough.
+const peekRows, peekRowsMin, peekBytes = 200, 16, 4 << 20
 
 // Recognise fills in how to read the training files of d: the format and, of text with
 // columns, delimiter and header. What d says already is kept.
@@ -245,11 +246,7 @@ func peek(ctx context.Context, f source.File, d job.Data) (p peeked, err error) 
 		return p, err
 	}
 	names, _ = nameable(names)
-	rows := peekRows
-	if len(names) > columnsMax { // a part is enough to prefer this delimiter, after which the file is refused
-		names = names[:columnsMax+1]
-		rows = 2
-	}
+	names = names[:min(len(names), columnsMax+1)] // enough to prefer this delimiter, after which the file is refused
 	f.Head = true
 	opened, err := source.OpenTexts(ctx, d, names, []source.File{f}, schema.Strict)
 	if err != nil {
@@ -259,6 +256,7 @@ func peek(ctx context.Context, f source.File, d job.Data) (p peeked, err error) 
 	if err != nil || len(units) == 0 {
 		return p, err
 	}
+	rows := int(min(peekRows, max(peekRowsMin, peekBytes*int64(units[0].Records)/max(1, units[0].Hi-units[0].Lo))))
 	err = cmp.Or(units[0].Excerpt(0, rows), units[0]).EachRecord(ctx, func(r *cells.Records, n int, bad bool) bool {
 		if bad {
 			p.broken, p.first = p.broken+1, cmp.Or(p.first, firstBroken(r))

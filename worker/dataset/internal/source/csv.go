@@ -247,6 +247,7 @@ func (c *csvDecoder) offset(record []byte, col int) int {
 // split returns all fields of a record.
 func (c *csvDialect) split(record []byte) (values []string, msg string) {
 	dec := csvDecoder{d: c}
+	values = make([]string, 0, 1+bytes.Count(record, []byte{c.syn.delim}))
 	for rest, more := record, true; more; {
 		var v []byte
 		if v, rest, more, msg = dec.cutQuoted(rest); msg != "" {
