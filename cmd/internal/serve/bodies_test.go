@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -99,6 +100,15 @@ func TestABodyHoldsItsWholeBufferAndOnlyASnugOneIsKept(t *testing.T) {
 			t.Errorf("%d bytes: the wrong buffer is kept", size)
 		}
 	}
+}
+
+func TestTheMemoryLimitYieldsOnlyToMemoryInUse(t *testing.T) {
+	used := make([]byte, 200<<20)
+	runtime.GC()
+	if low, high := limitWithHeadroom(128<<20), limitWithHeadroom(64<<30); low < int64(len(used))+headroomMin || low > 2<<30 || high != 64<<30 {
+		t.Errorf("128 MiB became %d MiB, and 64 GiB became %d", low>>20, high>>30)
+	}
+	runtime.KeepAlive(used)
 }
 
 // TestWhoAnnouncesNothingHoldsNothing: a body without a length counts as long as it is.

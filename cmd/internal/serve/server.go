@@ -113,6 +113,7 @@ func New(ctx context.Context, c Config) (s *Server, err error) {
 		garbage = min(garbage, 32<<20) // the memory is of more use as page cache
 	}
 	keepBallast(garbage)
+	keepHeadroom()
 	s = &Server{Config: c, models: map[string]*followed{}, metrics: newMetrics(c.Registry)}
 	defer func() {
 		if err != nil {
