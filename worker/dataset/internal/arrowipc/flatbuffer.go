@@ -33,7 +33,7 @@ func tableAt(b []byte, pos int64) (table, bool) {
 // field returns the bytes of a scalar field, false when it is absent.
 func (t table) field(i, width int64) ([]byte, bool) {
 	at := t.vt + 4 + 2*i
-	if 4+2*i+2 > t.len || at+2 > int64(len(t.buf)) {
+	if 4+2*i >= t.len || at+2 > int64(len(t.buf)) {
 		return nil, false
 	}
 	off := int64(binary.LittleEndian.Uint16(t.buf[at:]))

@@ -185,17 +185,18 @@ func schemaMessage(footer []byte, schema int64) []byte {
 // depthMax bounds the nesting of a schema.
 const depthMax = 100
 
-// saneFields checks the counts of a vector of schema fields and their children, which the Arrow library allocates by
+// saneFields checks the counts of a vector of schema fields, their metadata and their children, which the Arrow library allocates by
 // without a check of its own, and replaces odd widths. budget bounds the fields, which may refer to the same children.
 func saneFields(t table, i int64, depth int, budget *int) bool {
 	pos, n, ok := t.vector(i, 4)
-	if *budget -= int(n); !ok || depth > depthMax || *budget < 0 {
+	_, pairs, sane := t.vector(i+1, 4) // in a schema as in a field, the metadata follow the fields
+	if *budget -= int(n + pairs); !ok || !sane || depth > depthMax || *budget < 0 {
 		return false
 	}
 	for k := range n {
 		at := pos + 4*k
 		child, ok := tableAt(t.buf, at+int64(binary.LittleEndian.Uint32(t.buf[at:])))
-		if !ok || !saneFields(child, 5, depth+1, budget) {
+		if !ok || !saneUnion(child) || !saneFields(child, 5, depth+1, budget) {
 			return false
 		}
 		if width, known := oddWidth(child); width != nil {
@@ -203,4 +204,15 @@ func saneFields(t table, i int64, depth int, budget *int) bool {
 		}
 	}
 	return true
+}
+
+// saneUnion checks the count of the type ids, if a field is a union.
+func saneUnion(field table) bool {
+	const typeUnion = 14 // Schema.fbs, union Type
+	typ, ok := field.table(3)
+	if !ok || field.number(2, 1) != typeUnion {
+		return true
+	}
+	_, ids, ok := typ.vector(1, 4)
+	return ok && ids <= int64(arrow.MaxUnionTypeCode)+1
 }
