@@ -171,7 +171,7 @@ func (w *tracedWorld) Admit(_ context.Context, j *job.Job, _ []byte) (*Admission
 		}}, nil
 	}
 	for _, earlier := range slices.Backward(w.jobs) { // a model cannot continue with other hidden sizes
-		if from := j.Spec.From; from == nil || !strings.HasPrefix(short(from.Model), earlier.Job+"@") || j.LeavesOpen("model.hidden") {
+		if from := j.Spec.From; from == nil || earlier == nil || !strings.HasPrefix(short(from.Model), earlier.Job+"@") || j.LeavesOpen("model.hidden") {
 			continue
 		}
 		if was, err := job.FromJSON(earlier.Spec); err == nil && !slices.Equal(was.Spec.Model.Hidden, j.Spec.Model.Hidden) {

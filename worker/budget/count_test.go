@@ -53,7 +53,7 @@ model: {name: fm}, train: {batch_size: 1000, embedding_init: {kind: normal, scal
 		frequencies []float32
 	}{500: {3, []float32{2, 2, 0}}, 1000: {3, []float32{1, 1, 0}}, 250: {1, []float32{4, unreadTimes / 5, 0}}} {
 		must(write(users))
-		m, err := openUncounted(ctx, model, root, false)
+		m, err := openUncounted(ctx, model, dataPlace{root: root}, false)
 		must(err)
 		got, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, records.Pieces)
 		must(err)

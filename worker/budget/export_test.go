@@ -30,7 +30,7 @@ model: {name: fm, embedding_dim: 8}, train: {embedding_init: {kind: normal, scal
 	if err := errors.Join(err, os.WriteFile(filepath.Join(root, "train.csv"), text, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	records, _, err := samplesOf(j, root).records(t.Context(), probedRecords)
+	records, _, err := samplesOf(j, dataPlace{root: root}).records(t.Context(), probedRecords)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,11 +33,11 @@ func TestTheJudgedKeysIncludeTheCatalog(t *testing.T) {
 data: {format: csv, train: [train.csv], catalog: [items.csv], fields: [{name: user}, {name: item}], tasks: [{name: next, type: retrieval, item: [item]}]}}}`),
 		[]string{"spec.data.root=" + root})
 	must(err)
-	records, _, err := samplesOf(j, root).records(ctx, probedRecords)
+	records, _, err := samplesOf(j, dataPlace{root: root}).records(ctx, probedRecords)
 	must(err)
 	_, err = untrained.Write(ctx, filepath.Join(root, "model"), j, slices.Values(records.Pieces))
 	must(err)
-	m, err := openArtifact(ctx, filepath.Join(root, "model"), root)
+	m, err := openArtifact(ctx, filepath.Join(root, "model"), dataPlace{root: root})
 	must(err)
 	defer m.close()
 	judged, err := m.judgedKeys(ctx)

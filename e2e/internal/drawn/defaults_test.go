@@ -46,8 +46,13 @@ func (j *Job) resolved(t *testing.T, facts job.Facts, sets ...string) *job.Job {
 }
 
 func TestWritingOutAResolvedValueChangesNothing(t *testing.T) {
+	const dense = "spec.train.dense_optimizer"
 	withRecipe(t, func(j *Job, facts job.Facts) {
 		want := j.resolved(t, facts)
+		open, err := j.With()
+		if err != nil {
+			t.Fatal(err)
+		}
 		sets := []string{"spec.checkpoint.dir=/elsewhere", "spec.cluster.workers=9"}
 		for _, path := range slices.Concat(j.Parsed.Spec.Auto, strings.Fields(`model.name train.optimizer.name train.dense_optimizer.name train.dense_optimizer.beta2
 			train.optimizer.granularity train.embedding_init.scale train.pipeline_depth train.early_stopping.patience train.plateau.patience train.plateau.factor`)) {
@@ -56,6 +61,10 @@ func TestWritingOutAResolvedValueChangesNothing(t *testing.T) {
 			}
 		}
 		for _, some := range append(slices.Collect(slices.Chunk(sets, 1)), sets) {
+			// Any setting of the network's optimizer ends its sharing of a named optimizer, so the shared rate is written with it.
+			if open.LeavesOpen("train.dense_optimizer") && slices.ContainsFunc(some, func(set string) bool { return strings.HasPrefix(set, dense) }) {
+				some = append([]string{dense + ".learning_rate=" + want.Setting(dense+".learning_rate")}, some...)
+			}
 			if got := j.resolved(t, facts, some...); got.Digest() != want.Digest() {
 				t.Errorf("%v for %d records: %v changes %v", j.Sets, facts.Records, some, job.Differences(want, got))
 			}
