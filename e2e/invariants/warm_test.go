@@ -32,6 +32,9 @@ func TestWarmStartKeepsEveryScore(t *testing.T) {
 		first, _ := train(t, j)
 		model := filepath.Join(first, "artifact")
 		from, change := []string{first, model}[drawn.Pick(j.Number, -1, 2)], j.Change()
+		if change.Named != "" { // such a change may lose layers, which a job must ask for
+			change.Sets = append(slices.Clip(change.Sets), "spec.from.new_layers=true")
+		}
 		t.Logf("continues from %s with %q", filepath.Base(from), change.Sets)
 		next := filepath.Join(t.TempDir(), "run")
 		_, output := process.CLI(t, 0, slices.Concat([]string{"run", "--workdir", next, "--page", "off", "--insecure", "--from", from, "--fail-on-gate=false"},
