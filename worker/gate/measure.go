@@ -200,7 +200,7 @@ func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split s
 	if reflect.DeepEqual(was.Fields, d.Fields) && slices.Equal(was.Dense, d.Dense) && reflect.DeepEqual(was.WithoutFits().Retrieval(), d.WithoutFits().Retrieval()) {
 		return sample, nil
 	}
-	d.Shown = unread(featureColumns(was), d) // these must be there: a column that the job has given up is not an empty one
+	d.Shown = unread(featureColumns(was), d)                               // these must be there: a column that the job has given up is not an empty one
 	if d = d.ReadAs(was); was.Retrieval() != nil || d.Retrieval() != nil { // such a task names fields
 		d.Tasks, d.Label, d.PositiveLabel = was.Tasks, was.Label, was.PositiveLabel
 	}
