@@ -67,13 +67,12 @@ const (
 	kinds
 )
 
-// part says which of a field's values a term has.
+// part says which of a field's values a term has. The zero value means all of them.
 type part int
 
 const (
-	allValues part = iota
 	// The last value of a quantile field is its trend, and the others are the edges of its bin.
-	edges
+	edges part = iota + 1
 	trend
 )
 

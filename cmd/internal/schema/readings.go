@@ -183,7 +183,7 @@ func (f field) tryLists(s *sample) field {
 	}
 	m, least := s.alone(), 0.0
 	if f.Type == typeText {
-		least = textPrice*m.listStep(s.lists(f)).gain() - gainMin
+		least = float64(textPrice*m.listStep(s.lists(f)).gain()) - gainMin
 	} else if f.Separator != "" {
 		least = listPrice * m.listStep(s.lists(f)).gain()
 	}

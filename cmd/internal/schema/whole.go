@@ -265,7 +265,7 @@ func (s *sample) jagged(f field, bins coded) bool {
 		var chiSquare, free float64
 		for i := 1; i+1 < len(all); i++ {
 			a, b, c := all[i-1], all[i], all[i+1]
-			off := b.mean() - (a.mean()+c.mean())/2
+			off := b.mean() - float64((a.mean()+c.mean())/2)
 			chiSquare += min(off*off/t.variance/(1/b.mass+0.25/a.mass+0.25/c.mass), squareMax)
 			free++
 		}
