@@ -110,9 +110,9 @@ func TestCheckpointIsVerifiedAndDamageNamed(t *testing.T) {
 	if _, stderr := cli(t, 1, "checkpoint", "verify", newest); !strings.Contains(stderr, filepath.Base(files[1])+": damaged checkpoint") {
 		t.Errorf("a flipped bit in %s: %s", files[1], stderr)
 	}
-	r := startIn(t, filepath.Dir(dir), nil, "run", "--from-checkpoint")
-	if code := r.Wait(limit); code == 0 || !strings.Contains(r.Stderr.String(), filepath.Base(files[1])) {
-		t.Errorf("exit code %d after a restore from a damaged checkpoint:\n%s", code, r.Stderr.String())
+	resumed := startIn(t, filepath.Dir(dir), nil, "run", "--from-checkpoint").Result(limit)
+	if want := undisturbed(t, smallJob); resumed.ModelHash != want.ModelHash {
+		t.Errorf("hash %s after a damaged checkpoint gave way to an older one, undisturbed %s", resumed.ModelHash, want.ModelHash)
 	}
 	if _, stderr := cli(t, 64, "checkpoint", "delete", dir); !strings.Contains(stderr, dir+" is not a checkpoint") {
 		t.Errorf("delete of a folder: %s", stderr)
