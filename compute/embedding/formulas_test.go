@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Stored models depend on these numbers. pandas has computed them from the formulas in docs/features.md.
+// Stored models depend on these numbers. pandas has computed them from the formulas in docs/formats/transforms.md.
 func TestFormulasAreThoseOfTheGuide(t *testing.T) {
 	for value, want := range map[Tally][]float64{ // the weight of a count, then those of a target statistic
 		{1, 2}:    {0.2006576, 1.836587, 1.545963, 0.75, 0.3465736},

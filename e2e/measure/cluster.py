@@ -1,4 +1,4 @@
-"""Measures with real processes how much faster more workers and servers make a job, and writes the tables of docs/scaling.md."""
+"""Measures with real processes how much faster more workers and servers make a job, and writes the tables of docs/benchmarks.md."""
 
 import argparse
 import json

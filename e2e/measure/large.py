@@ -1,4 +1,4 @@
-"""Takes a model whose tables exceed every process through training, the search, scoring and serving (docs/scaling.md)."""
+"""Takes a model whose tables exceed every process through training, the search, scoring and serving (docs/benchmarks.md)."""
 
 import json
 import os

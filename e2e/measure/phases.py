@@ -1,4 +1,4 @@
-"""Measures how much faster more cores make each phase of a job, and writes that table of docs/scaling.md."""
+"""Measures how much faster more cores make each phase of a job, and writes that table of docs/benchmarks.md."""
 
 import argparse
 import json

@@ -169,12 +169,12 @@ def _headline(results: list[Result], figures: list[Result]) -> str:
         ],
         ["[Serving latency, p99](docs/benchmarks.md#serving)", "100 candidates, 200 requests a second", f"{served['p99, ms']:.1f} ms"],
         [
-            f"[Speed-up on {large['workers']} workers and {large['servers']} servers](docs/scaling.md#a-large-job)",
+            f"[Speed-up on {large['workers']} workers and {large['servers']} servers](docs/benchmarks.md#a-large-job)",
             "Steps of a large job, estimated from CPU times on one host",
             f"{large['speed-up']:.1f} times",
         ],
         [
-            f"[Speed-up on {whole['workers']} workers and {whole['servers']} servers](docs/scaling.md#a-million-records)",
+            f"[Speed-up on {whole['workers']} workers and {whole['servers']} servers](docs/benchmarks.md#a-million-records)",
             "Whole job of a million records, by the clock",
             f"{whole['speed-up']:.1f} times",
         ],

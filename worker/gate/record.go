@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// recordName is the file beside the manifest of a checkpoint or an artifact; docs/publishing-gate.md describes it.
+	// recordName is the file beside the manifest of a checkpoint or an artifact; docs/formats/gate.md describes it.
 	recordName   = "gate.json"
 	recordFormat = 1
 )
