@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ func (l *leader) settled(r *run, train *proto.SplitInfo, data *proto.DataReport,
 		return nil, nil, err
 	}
 	full.Spec.Data.Seen = seenSplits(data)
+	full.Spec.Data.Width = cmp.Or(full.Spec.Data.Width, int(data.GetWidth()))
 	full.Spec.Data = full.Spec.Data.WithHoldoutFrom(data.GetValidFrom())
 	if full.Spec.Data.LabelDelay.Open() {
 		var window job.DelayWindow

@@ -204,6 +204,9 @@ func (s *assignment) inspect(ctx context.Context, spec *job.Job) error {
 	if err := s.data.describeTimes(ctx, r, spec); err != nil {
 		return err
 	}
+	if err := s.data.describeWidth(ctx, r); err != nil {
+		return err
+	}
 	a.describeColumns(ctx, r, spec, s.data.settings)
 	a.reportData(r)
 	return nil

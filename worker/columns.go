@@ -8,6 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/gate"
 )
 
@@ -42,4 +43,18 @@ func (a *Agent) describeColumns(ctx context.Context, r *proto.DataReport, j *job
 	if more := len(added) - newColumnsNamed; more > 0 {
 		r.Notices = append(r.Notices, &proto.Notice{Text: fmt.Sprintf("%d more columns are new", more)})
 	}
+}
+
+// describeWidth counts the columns of training files without a header, so that the model can tell whether a file to score lacks the label.
+func (o *openData) describeWidth(ctx context.Context, r *proto.DataReport) error {
+	d := o.settings
+	if d.Header == nil || *d.Header || d.Width > 0 || o.events != nil {
+		return nil
+	}
+	names, err := dataset.Columns(ctx, d)
+	if err != nil {
+		return fmt.Errorf("count the columns of the training files: %w", err)
+	}
+	r.Width = uint32(job.WidthOf(names))
+	return nil
 }

@@ -37,6 +37,9 @@ func (d Data) ToScore(files []string) Data {
 	return d
 }
 
+// WidthOf returns the number of columns in a file without a header, from the names that a reader gives its columns.
+func WidthOf(names []string) int { return 1 + slices.Max(append(columnNumbers(names), -1)) }
+
 // columnNumbers returns the names that are numbers, in ascending order.
 func columnNumbers(names []string) (numbers []int) {
 	for _, name := range names {

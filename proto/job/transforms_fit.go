@@ -97,7 +97,7 @@ func (d Data) WithFits(fits []Fit) Data {
 func (d Data) WithoutFits() Data {
 	d = d.apart()
 	d.Identity.Chosen, d.Learned, d.Seen = "", nil, nil
-	d.FeedbackUntil = 0
+	d.FeedbackUntil, d.Width = 0, 0
 	for i := range d.Fields {
 		f := &d.Fields[i]
 		f.Edges, f.Mean, f.Deviation = nil, 0, 0

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/model"
@@ -97,16 +96,6 @@ func columnsOf(t *preview.Table, format string) []*column {
 	return columns
 }
 
-// numberedColumns counts the columns of a file without a header. Those of its folders and side tables have other names.
-func numberedColumns(t *preview.Table) (width int) {
-	for _, name := range t.Columns {
-		if n, err := strconv.Atoi(name); err == nil {
-			width = max(width, n+1)
-		}
-	}
-	return width
-}
-
 // New proposes a job for files with columns.
 func New(tables Tables, o Options) (*Draft, error) {
 	t := tables.Train
@@ -116,7 +105,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	columns := columnsOf(t, o.Data.Format)
 	d := &Draft{data: o.Data, taken: map[string]bool{}, follows: o.Follows}
 	if d.data.Header != nil && !*d.data.Header {
-		d.data.Width = numberedColumns(t)
+		d.data.Width = job.WidthOf(t.Columns)
 	}
 	findDecimal(columns, &d.data)
 	if err := checkRoles(columns, o); err != nil {

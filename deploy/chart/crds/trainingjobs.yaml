@@ -1239,8 +1239,7 @@ spec:
                     type: string
                   width:
                     description: The number of columns in training files without a
-                      header. It tells whether a file to score lacks the label. `fathom
-                      init` sets it.
+                      header. It tells whether a file to score lacks the label.
                     maximum: 1099511627776
                     minimum: 0
                     type: integer
