@@ -271,11 +271,11 @@ func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f 
 	fitMemory(a, j, f, f.insist)
 	board := live.NewBoard(a.Now)
 	kept, _ := a.RunsDir() // without one there is nothing to compare with
-	stopPage, err := servePage(a, f, &live.Page{Board: board, Runs: kept, After: "Its report is " + filepath.Join(dir, report.PageFile) + "."})
+	endPage, err := servePage(ctx, a, f, &live.Page{Board: board, Runs: kept}, "Its report is "+filepath.Join(dir, report.PageFile)+".")
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, stopPage()) }()
+	defer func() { err = endPage(err) }()
 	p := progress.All{progress.New(a.Err, f.output == app.OutputJSON, a.Now), board}
 	if f.tensorboard != "" {
 		events := tensorboard.New(f.tensorboard, a.Now)

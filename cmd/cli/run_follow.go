@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/cli/internal/cluster"
 	"github.com/fathom-train/fathom/cmd/internal/show/follow"
+	"github.com/fathom-train/fathom/cmd/internal/show/live"
 	"github.com/fathom-train/fathom/cmd/internal/show/progress"
 	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/cmd/internal/train/shortjob"
@@ -66,7 +67,8 @@ func runFollowing(ctx context.Context, a *app.App, path string, sets []string, f
 		tell("%s: working in %s", j.Metadata.Name, text.Line(dir))
 	}
 	fitMemory(a, j, f, true)
-	p := progress.New(a.Err, true, a.Now) // the lines of the events are enough
+	board := live.NewBoard(a.Now)
+	p := progress.All{progress.New(a.Err, true, a.Now), board} // the lines of the events are enough
 	defer p.Close()
 	_, err = onLocalCluster(ctx, a, j, dir, clusterOptions(a, j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control control.API) (err error) {
 		if !f.brief() {
@@ -79,11 +81,11 @@ func runFollowing(ctx context.Context, a *app.App, path string, sets []string, f
 		if !f.brief() {
 			tell("%s", cluster.FollowLine(begun))
 		}
-		stopPage, err := showFollower(ctx, a, control, dir, f)
+		endPage, err := showFollower(ctx, a, board, control, dir, f)
 		if err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, stopPage()) }()
+		defer func() { err = endPage(err) }()
 		if f.once {
 			return catchUp(ctx, a, control, j, dir, f.output)
 		}

@@ -180,11 +180,11 @@ func runTune(a *app.App, cmd *cobra.Command, args []string, f *tuneFlags) (err e
 	if n := len(t.Trials); n > 0 {
 		tellRun(a, &f.runFlags, "%s: continues after trial %d", t.Name, n)
 	}
-	stopPage, err := servePage(a, &f.runFlags, &live.Page{Board: board, After: "Its result is " + filepath.Join(t.Dir, report.ResultFile) + "."})
+	endPage, err := servePage(cmd.Context(), a, &f.runFlags, &live.Page{Board: board}, "Its result is "+filepath.Join(t.Dir, report.ResultFile)+".")
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, stopPage()) }()
+	defer func() { err = endPage(err) }()
 	r, err := runTrials(cmd.Context(), a, t, f)
 	if err != nil {
 		if cmd.Context().Err() != nil && !errors.Is(err, app.ErrInterrupted) {

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/fathom-train/fathom/e2e/process"
 )
@@ -150,6 +151,37 @@ func (c *chromium) shows(text string) {
 	if missing != "" {
 		c.t.Fatalf("%q is not on the page:\n%s", text, missing)
 	}
+}
+
+// holds waits until an expression is true in the page.
+func (c *chromium) holds(expression string) {
+	c.t.Helper()
+	for end := time.Now().Add(process.Limit); c.eval(expression) != true; time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			c.t.Fatalf("%s does not hold on the page:\n%s", expression, c.eval("document.body.innerText"))
+		}
+	}
+}
+
+// open loads a page.
+func (c *chromium) open(url string) {
+	c.t.Helper()
+	c.eval("window.left = true")
+	c.call("Page.navigate", map[string]any{"url": url}, nil)
+	c.holds(`!window.left && document.readyState == "complete"`)
+}
+
+// hide puts another tab in front of the page.
+func (c *chromium) hide() {
+	c.t.Helper()
+	c.call("Target.createTarget", map[string]any{"url": "about:blank"}, nil)
+	c.holds("document.hidden")
+}
+
+// resize gives the page a screen of that width.
+func (c *chromium) resize(width int) {
+	c.t.Helper()
+	c.call("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": 800, "deviceScaleFactor": 1, "mobile": false}, nil)
 }
 
 // keep writes what is seen to the folder in FATHOM_SCREENSHOTS, for people.

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker/report/jobtest"
 )
 
 // crowd is a coordinator with 200 jobs, one of which trains, and 1,000 shards. Every status it tells is a
@@ -85,6 +86,21 @@ func (c *crowd) Groups(context.Context, *proto.StatusRequest) (*proto.GroupsRepl
 	return r, nil
 }
 
+// serveCrowd runs fathom page for a crowd, until the test ends.
+func serveCrowd(t *testing.T) (pid int, url string, stopCoordinator func()) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := grpc.NewServer()
+	proto.RegisterControlServer(server, &crowd{spec: []byte(jobtest.Spec)})
+	go server.Serve(l)
+	t.Cleanup(server.Stop)
+	pid, url = servePage(t, "--insecure", "--coordinator", l.Addr().String())
+	return pid, url, server.Stop
+}
+
 // used is the processor time of a process so far.
 func used(t *testing.T, pid int) time.Duration {
 	t.Helper()
@@ -127,20 +143,11 @@ func (c *chromium) metric(name string) float64 {
 // memory after many changes.
 func TestACrowdedPageOpensFastAndStaysSmall(t *testing.T) {
 	c := openChromium(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	spec := `{"apiVersion":"fathom.dev/v1alpha1","kind":"TrainingJob","metadata":{"name":"job-0"},"spec":{"data":{"format":"synthetic","synthetic":{"train_rows":1000}},"model":{"name":"lr"},"train":{"optimizer":{"name":"adam"}}}}`
-	server := grpc.NewServer()
-	proto.RegisterControlServer(server, &crowd{spec: []byte(spec)})
-	go server.Serve(l)
-	t.Cleanup(server.Stop)
-	pid, url := servePage(t, "--insecure", "--coordinator", l.Addr().String())
+	pid, url, _ := serveCrowd(t)
 
 	c.call("Performance.enable", map[string]any{"timeDomain": "threadTicks"}, nil)
-	// The page pauses between two changes, and longer when nobody answers; here it does not.
-	c.call("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": "const wait = setTimeout; window.setTimeout = (go, ms) => ms < 1000 || ms > 10000 ? wait(go, ms) : (window.hold ?? wait)(go)"}, nil)
+	// The page pauses between two requests; here it does not.
+	c.call("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": "const wait = setTimeout; window.setTimeout = (go, ms) => ms != 900 ? wait(go, ms) : (window.hold ?? wait)(go)"}, nil)
 	c.call("Page.navigate", map[string]any{"url": url}, nil)
 	c.shows("1,000 shards are well")
 	c.keep("crowd")
@@ -155,7 +162,7 @@ func TestACrowdedPageOpensFastAndStaysSmall(t *testing.T) {
 	online(false)
 	c.shows("Nobody answers at this address")
 	online(true)
-	c.eval(`new Promise(back => { const look = () => document.querySelector("#gone").hidden ? back() : setTimeout(look, 50); look(); })`)
+	c.eval(`new Promise(back => { const look = () => !document.querySelector("main").dataset.state ? back() : setTimeout(look, 50); look(); })`)
 	c.call("Network.disable", nil, nil)
 
 	// The page is held in its pause, or on a busy machine its own refreshes would be counted, too.
@@ -163,7 +170,8 @@ func TestACrowdedPageOpensFastAndStaysSmall(t *testing.T) {
 	before, drawn := used(t, pid), c.metric("TaskDuration")
 	took := c.eval(`(async () => {
 		const begin = performance.now(), answer = await fetch(location.href), text = await answer.text();
-		document.querySelector("main").replaceWith(new DOMParser().parseFromString(text, "text/html").querySelector("main"));
+		main.replaceChildren();
+		update(main, new DOMParser().parseFromString(text, "text/html").querySelector("main"));
 		document.body.offsetHeight;
 		return performance.now() - begin;
 	})()`)
@@ -179,7 +187,7 @@ func TestACrowdedPageOpensFastAndStaysSmall(t *testing.T) {
 	changes := func(n int) {
 		c.eval(fmt.Sprintf(`new Promise(done => {
 			let left = %d;
-			new MutationObserver((_, o) => { if (--left == 0) { o.disconnect(); done(); } }).observe(document.body, {childList: true});
+			new MutationObserver((_, o) => { if (--left == 0) { o.disconnect(); done(); } }).observe(main, {attributeFilter: ["data-revision"]});
 		})`, n))
 		c.call("HeapProfiler.collectGarbage", nil, nil)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
 
@@ -14,7 +15,7 @@ type Live struct {
 	// Revision changes with everything that the page shows; the script asks for a later one.
 	Revision uint64
 	Script   string // its nonce
-	After    string // where to look when nobody answers here any more; empty: nowhere
+	Banner   Banner
 	Jobs     []JobLink
 	Trials   *Trials // of a tuning, which stand for its Jobs
 	Earlier  []Links // to runs to compare with
@@ -23,6 +24,25 @@ type Live struct {
 	Shards   []Shard
 	More     string // about the shards that are not listed; empty: all are
 	Events   []Event
+}
+
+// Banner stays at the top of a page that no longer shows the present. Its State is empty on any other page.
+type Banner struct {
+	// State is NoAnswer, or how the command ends, such as "stopped".
+	State, Text string
+	// Final says that the page will not change any more.
+	Final bool
+}
+
+// NoAnswer is the state of a page whose jobs may go on unseen. The script of the page has the same words.
+const NoAnswer = "no answer"
+
+// Unfinished replaces the phase of a job that has not ended, once the page no longer shows the present.
+func (b Banner) Unfinished() string {
+	if b.State == "" || b.State == NoAnswer {
+		return "unknown"
+	}
+	return "stopped"
 }
 
 // Links are some with a name for all.
@@ -58,6 +78,8 @@ type Shard struct {
 type JobLink struct {
 	Name, Phase, Link string
 	Shown             bool
+	// Active says that the job has not ended.
+	Active bool
 }
 
 // Event is something that happened, in words.
@@ -65,6 +87,8 @@ type Event struct {
 	Number int // from 1
 	At     time.Time
 	Text   string
+	// Failure also marks the recovery from one.
+	Failure bool
 }
 
 // Clock is when it happened, for people.
@@ -75,6 +99,9 @@ type state struct {
 	Phase, Detail string
 	Percent       float64 // of its steps
 	Facts         []tile
+	// Active says that the job has not ended. Only then does it have a Pace: its speed and the time left.
+	Active bool
+	Pace []tile
 	Warnings      []string
 	Error         string
 }
@@ -90,16 +117,17 @@ func RunOf(s *proto.JobStatus, moments []Moment, now time.Time) (*Run, error) {
 		return run, nil
 	}
 	run.state = &state{Phase: Phase(s.GetPhase()), Detail: s.GetDetail(), Percent: 100 * Fraction(s), Error: s.GetError()}
-	add := func(there bool, value, label string) {
+	run.state.Active = !control.Ended(s.GetPhase())
+	add := func(to *[]tile, there bool, value, label string) {
 		if there {
-			run.state.Facts = append(run.state.Facts, tile{value, label})
+			*to = append(*to, tile{value, label})
 		}
 	}
 	made, of := Steps(s)
-	add(s.GetEtaSeconds() > 0, show.Seconds(s.GetEtaSeconds()), strings.TrimSpace("left "+AtLeast(s)))
-	add(of > 0, show.Grouped(made), "of "+AtLeast(s)+show.Grouped(of)+" steps")
-	add(s.GetSamplesPerSecond() > 0, show.Rate(s.GetSamplesPerSecond()), "samples/s")
-	add(s.GetLoss() > 0, fmt.Sprintf("%.4f", s.GetLoss()), "training loss")
+	add(&run.state.Pace, s.GetEtaSeconds() > 0, show.Seconds(s.GetEtaSeconds()), strings.TrimSpace("left "+AtLeast(s)))
+	add(&run.state.Pace, s.GetSamplesPerSecond() > 0, show.Rate(s.GetSamplesPerSecond()), "samples/s")
+	add(&run.state.Facts, of > 0, show.Grouped(made), "of "+AtLeast(s)+show.Grouped(of)+" steps")
+	add(&run.state.Facts, s.GetLoss() > 0, fmt.Sprintf("%.4f", s.GetLoss()), "training loss")
 	if trouble := Trouble(s, now); trouble != "" {
 		run.state.Warnings = append(run.state.Warnings, trouble)
 	}

@@ -119,16 +119,22 @@ func (r *Result) effortLines() []string {
 
 // usageLines reports the processor time by role and the restarts by process.
 func usageLines(cpuSeconds map[string]float64, restarts map[string]int) []string {
-	var cpu, names []string
+	var cpu []string
 	for _, role := range slices.Sorted(maps.Keys(cpuSeconds)) {
 		cpu = append(cpu, role+" "+show.Seconds(cpuSeconds[role]))
 	}
 	lines := []string{"cpu      " + strings.Join(cpu, ", ")}
+	if len(restarts) > 0 {
+		lines = append(lines, "restarts "+restartList(restarts))
+	}
+	return lines
+}
+
+// restartList says how often each process was started again.
+func restartList(restarts map[string]int) string {
+	var names []string
 	for _, n := range slices.Sorted(maps.Keys(restarts)) {
 		names = append(names, n+" "+show.Times(restarts[n]))
 	}
-	if len(names) > 0 {
-		lines = append(lines, "restarts "+strings.Join(names, ", "))
-	}
-	return lines
+	return strings.Join(names, ", ")
 }

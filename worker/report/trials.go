@@ -12,6 +12,8 @@ type TrialRow struct {
 	Cells []string
 	Error string
 	Best  bool
+	// Active says that the trial has not ended. Its second cell has its state.
+	Active bool
 	// Link leads to the page of its job; empty: the page has none.
 	Link string
 }

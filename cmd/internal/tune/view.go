@@ -186,7 +186,8 @@ func (s *State) table(trials []*Trial) *report.Trials {
 	metric := shownMetric(s.Metric, done)
 	table := &report.Trials{Heads: heads(metric)}
 	for _, t := range trials {
-		table.Rows = append(table.Rows, report.TrialRow{Job: s.jobName(t), Cells: t.cells(metric), Error: t.Error, Best: len(done) > 0 && t == done[0]})
+		table.Rows = append(table.Rows, report.TrialRow{Job: s.jobName(t), Cells: t.cells(metric), Error: t.Error,
+			Best: len(done) > 0 && t == done[0], Active: t.Outcome == Running})
 	}
 	return table
 }

@@ -2,6 +2,8 @@
 package live
 
 import (
+	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -11,7 +13,7 @@ import (
 	"github.com/fathom-train/fathom/worker/report"
 )
 
-// eventsMax is how many events the page has.
+// eventsMax is how many routine events the page has, and how many failures.
 const eventsMax = 100
 
 // Board is what there is to show. It is a progress.Progress: whoever follows a job tells it what it
@@ -23,10 +25,12 @@ type Board struct {
 	// mu guards all below.
 	mu       sync.Mutex
 	revision uint64
-	changed  chan struct{} // closed with the next revision
-	jobs     []*followed   // in the order in which they were heard of
-	happened []report.Event
+	jobs     []*followed // in the order in which they were heard of
+	// The failures are kept apart from the routine events, which would push them out.
+	happened, failures []report.Event
 	told     int // events so far
+	restarts map[string]int // by process
+	presence
 	cluster  cluster
 	trials   *report.Trials
 	follower *proto.Follower // nil: the cluster has none
@@ -42,7 +46,9 @@ type followed struct {
 
 // NewBoard returns a board on which nothing is told yet.
 func NewBoard(now func() time.Time) *Board {
-	b := &Board{now: now, changed: make(chan struct{})}
+	// A page may have been loaded from another coordinator, or before a restart. Its revision must not pass for the current one.
+	b := &Board{now: now, revision: rand.Uint64(), restarts: map[string]int{}}
+	b.viewers = map[string]time.Time{}
 	b.events = progress.NewTeller(now, b.happen)
 	return b
 }
@@ -106,7 +112,12 @@ func (b *Board) job(name string) *followed {
 }
 
 // Restarted tells that a process died and was started again.
-func (b *Board) Restarted(process string, times int) { b.events.Restarted(process, times) }
+func (b *Board) Restarted(process string, times int) {
+	b.mu.Lock()
+	b.restarts[process] = times
+	b.mu.Unlock()
+	b.events.Restarted(process, times)
+}
 
 // Close implements progress.Progress.
 func (b *Board) Close() {}
@@ -116,37 +127,29 @@ func (b *Board) Run(r *report.Result) *report.Run {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	f := b.job(r.Job)
+	r = new(*r)
+	r.Restarts = maps.Clone(b.restarts) // the result of a seed or of a trial has none of its own
 	return &report.Run{Result: r, Scores: report.StatusOf(f.status).Scores, Moments: f.moments, Fields: f.fields, Spec: f.status.GetSpec()}
 }
 
-// happen adds an event.
+// happen adds a routine event.
 func (b *Board) happen(at time.Time, text string) {
+	b.addEvent(&b.happened, report.Event{At: at, Text: text})
+}
+
+// fail adds an event about a failure, or about the recovery from one.
+func (b *Board) fail(text string) {
+	b.addEvent(&b.failures, report.Event{At: b.now(), Text: text, Failure: true})
+}
+
+func (b *Board) addEvent(list *[]report.Event, e report.Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.happened) == eventsMax {
-		b.happened = slices.Delete(b.happened, 0, 1)
-	}
 	b.told++
-	b.happened = append(b.happened, report.Event{Number: b.told, At: at, Text: text})
+	e.Number = b.told
+	*list = append((*list)[max(0, len(*list)+1-eventsMax):], e)
 	b.change()
 }
 
 // change makes a new revision. mu is held.
-func (b *Board) change() {
-	b.revision++
-	close(b.changed)
-	b.changed = make(chan struct{})
-}
-
-// after returns a channel that is closed once there is another revision than the given one, which may be that of another
-// coordinator's board: one that has restarted, or that an Ingress chose before.
-func (b *Board) after(revision uint64) <-chan struct{} {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.revision != revision {
-		there := make(chan struct{})
-		close(there)
-		return there
-	}
-	return b.changed
-}
+func (b *Board) change() { b.revision++ }

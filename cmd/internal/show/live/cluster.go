@@ -34,9 +34,11 @@ type cluster struct {
 
 // WatchCluster looks at the cluster until ctx ends, and reports who is gone and who has taken over.
 func (b *Board) WatchCluster(ctx context.Context, c Coordinator) {
+	go b.probe(ctx, c)
+	defer b.found(nil, nil) // nobody knows any more who is alive
 	look := time.Tick(clusterEvery)
 	for {
-		// Without an answer there is nothing new: the page has what was told last.
+		// The probe tells of a missing answer.
 		if nodes, err := c.Nodes(ctx); err == nil {
 			groups, _ := c.Groups(ctx, "") // between jobs there are none
 			b.found(nodes, groups)
@@ -65,7 +67,7 @@ func (b *Board) found(nodes []*proto.NodeStatus, groups *proto.GroupsReply) {
 	}
 	b.mu.Unlock()
 	for _, text := range changes(&was, nodes, groups) {
-		b.happen(b.now(), text)
+		b.fail(text)
 	}
 }
 

@@ -20,19 +20,9 @@ const jobsEvery = 2 * time.Second
 // by name and phase. A cluster that does not answer may come back, and one that lost its data has other jobs: only
 // answers that would be the same again end it.
 func (b *Board) WatchJobs(ctx context.Context, c Coordinator) error {
-	silent := false
 	for {
-		err := b.watchNext(ctx, c)
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case err == nil:
-			silent = false
-		case refused(err):
+		if err := b.watchNext(ctx, c); err != nil && ctx.Err() == nil && refused(err) {
 			return err
-		case !silent:
-			silent = true
-			b.happen(b.now(), "no coordinator answers")
 		}
 		if !ctxtime.Sleep(ctx, jobsEvery) {
 			return nil
@@ -66,9 +56,26 @@ func refused(err error) bool {
 func (b *Board) forget(listed []*proto.JobStatus) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	before := len(b.jobs)
 	b.jobs = slices.DeleteFunc(b.jobs, func(f *followed) bool {
 		return !slices.ContainsFunc(listed, func(s *proto.JobStatus) bool { return s.GetJob() == f.name })
 	})
+	if len(b.jobs) < before {
+		b.change()
+	}
+}
+
+// complete asks for the whole status of a job that was only listed. An ended job keeps it, and so outlasts its cluster.
+func (b *Board) complete(ctx context.Context, c Coordinator, name string) (*proto.JobStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	defer cancel()
+	s, err := c.Status(ctx, name)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if control.Ended(s.GetPhase()) {
+		b.job(name).status = s
+	}
+	return s, err
 }
 
 // watchNext lists the jobs, and follows the next one that has not ended to its end.

@@ -52,14 +52,15 @@ func serve(t *testing.T, p *Page) string {
 
 var revision = regexp.MustCompile(`data-revision="(\d+)"`)
 
-// A page shows how the job is, and who asks for a later revision gets it as soon as it is there.
+// A page shows how the job is, and an open page gets a new one only after a change.
 func TestThePageGoesOnWithTheJob(t *testing.T) {
 	t.Parallel()
 	b := NewBoard(func() time.Time { return jobtest.Start })
-	url := serve(t, &Page{Board: b, After: "See <b>there</b>."})
+	url := serve(t, &Page{Board: b})
 	first := jobtest.Training(1)
 	first.Spec, first.Detail = []byte(jobtest.Spec), "<script>alert(1)</script>"
 	b.Status(first)
+	b.End(report.Banner{State: "stopped", Text: "See <b>there</b>."})
 	status, text := get(t, url)
 	at := revision.FindStringSubmatch(text)
 	if status != http.StatusOK || at == nil || !strings.Contains(text, "training") {
@@ -68,18 +69,15 @@ func TestThePageGoesOnWithTheJob(t *testing.T) {
 	if strings.Contains(text, "<script>alert") || strings.Contains(text, "<b>there") {
 		t.Error("text became markup")
 	}
-	later := make(chan string)
-	go func() {
-		_, text := get(t, url+"?after="+at[1])
-		later <- text
-	}()
+	if status, _ := get(t, url+"?after="+at[1]); status != http.StatusNoContent {
+		t.Errorf("without a change: %d", status)
+	}
 	b.Status(jobtest.Done())
-	if text := <-later; !strings.Contains(text, "model hash "+jobtest.Done().GetModelHash()) {
+	if _, text := get(t, url+"?after="+at[1]); !strings.Contains(text, "model hash "+jobtest.Done().GetModelHash()) {
 		t.Errorf("the result is missing:\n%s", text)
 	}
-	// The browser has the page of another coordinator, or of this one before it restarted.
-	if status, _ := get(t, url+"?after=1000000"); status != http.StatusOK {
-		t.Errorf("after a revision that is none of this board: %d", status)
+	if NewBoard(time.Now).revision == NewBoard(time.Now).revision {
+		t.Error("the page of a coordinator passes for current after its restart")
 	}
 }
 
@@ -91,9 +89,6 @@ func TestOnlyWhoHasTheKeySeesThePage(t *testing.T) {
 		if status, _ := get(t, other); status != http.StatusNotFound {
 			t.Errorf("%s: %d", other, status)
 		}
-	}
-	if status, _ := get(t, url+"?after=soon"); status != http.StatusBadRequest {
-		t.Errorf("no number: %d", status)
 	}
 }
 
@@ -114,6 +109,10 @@ func TestJobsOfAClusterAreSideBySide(t *testing.T) {
 	_, text = get(t, url+"?job=older&job="+done.GetJob())
 	if !strings.Contains(text, "Side by side") {
 		t.Errorf("they are not compared:\n%s", text)
+	}
+	b.setSilent(true)
+	if _, text = get(t, url+"?job=older"); !strings.Contains(text, "model hash") {
+		t.Errorf("a job that is done has vanished with the coordinator:\n%s", text)
 	}
 }
 
@@ -229,6 +228,7 @@ func TestAWeekNeedsNoMoreMemoryThanADay(t *testing.T) {
 			s.Fields = []*proto.FieldStatus{{Name: "a", Step: s.GetStep(), Norm: 1, Gradient: 1}}
 			b.Status(s)
 			b.happen(now, "something")
+			b.fail("something else")
 		}
 		page, err := (&Page{Board: b}).page(t.Context(), nil, nil)
 		if err != nil {
@@ -241,7 +241,7 @@ func TestAWeekNeedsNoMoreMemoryThanADay(t *testing.T) {
 		size[min(day, 1)] = text.Len()
 	}
 	f := b.jobs[0]
-	if len(f.moments) > 5000 || len(f.fields) > 200 || len(b.happened) > eventsMax || float64(size[1]) > 1.2*float64(size[0]) {
+	if len(f.moments) > 5000 || len(f.fields) > 200 || len(b.happened)+len(b.failures) > 2*eventsMax || float64(size[1]) > 1.2*float64(size[0]) {
 		t.Errorf("%d moments, %d measures of fields, %d events; the page has %d bytes", len(f.moments), len(f.fields), len(b.happened), size)
 	}
 	b.forget([]*proto.JobStatus{{Job: "another"}})

@@ -1,25 +1,24 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/process"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/worker/report"
 )
-
-// waitMax is how long a request waits for news. Proxies give up after a minute.
-const waitMax = 25 * time.Second
 
 // Coordinator is asked for what the board was not told.
 type Coordinator interface {
@@ -34,41 +33,27 @@ type Coordinator interface {
 // Page serves a board.
 type Page struct {
 	Board *Board
-	// After says where to look when nobody answers any more; empty: nowhere.
-	After string
 	// Runs is the folder of earlier runs, to compare with; empty: none.
 	Runs string
 	// Ask is who knows the jobs that the board was only told the names of; nil: nobody needs to.
 	Ask Coordinator
 }
 
-// ServeHTTP answers with the page of the newest job, or with those that the query names as job. With the
-// query's after it waits for another revision.
+// ServeHTTP answers with the page of the newest job, or with the jobs that the query names as job. An open page sends its
+// revision as after, and gets no content if that is still the current one.
 func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if after := r.URL.Query().Get("after"); after != "" {
-		revision, err := strconv.ParseUint(after, 10, 64)
-		if err != nil {
-			http.Error(w, "after: want the number of a revision", http.StatusBadRequest)
-			return
-		}
-		_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // servers for short requests have one
-		select {
-		case <-p.Board.after(revision):
-		case <-time.After(waitMax):
-			w.WriteHeader(http.StatusNoContent)
-			return
-		case <-r.Context().Done():
-			return
-		}
+	h := w.Header()
+	h.Set("Cache-Control", "no-store")
+	if query := r.URL.Query(); query.Get("after") == fmt.Sprint(p.Board.viewed(query.Get("viewer"))) {
+		w.WriteHeader(http.StatusNoContent)
+		return
 	}
 	page, err := p.page(r.Context(), r.URL.Query()["job"], r.URL.Query()["run"])
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Cache-Control", "no-store")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Content-Security-Policy", fmt.Sprintf("default-src 'none'; style-src 'unsafe-inline'; connect-src 'self'; script-src 'nonce-%s'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'", page.Live.Script))
@@ -80,9 +65,10 @@ func (p *Page) page(ctx context.Context, wanted, earlier []string) (*report.Page
 	b := p.Board
 	b.mu.Lock()
 	live := new(b.cluster.shown())
-	live.Revision, live.Script, live.After, live.Events = b.revision, rand.Text(), p.After, slices.Clone(b.happened)
-	slices.Reverse(live.Events)
-	follower := b.follower
+	live.Revision, live.Script, live.Banner = b.revision, rand.Text(), b.banner()
+	live.Events = slices.Concat(b.happened, b.failures)
+	slices.SortFunc(live.Events, func(x, y report.Event) int { return cmp.Compare(y.Number, x.Number) })
+	follower, restarts := b.follower, maps.Clone(b.restarts)
 	overview := follower != nil && len(wanted)+len(earlier) == 0
 	if n := len(b.jobs); len(wanted) == 0 && n > 0 {
 		wanted = []string{b.jobs[n-1].name}
@@ -90,7 +76,8 @@ func (p *Page) page(ctx context.Context, wanted, earlier []string) (*report.Page
 	var shown []followed
 	for _, f := range b.jobs {
 		here := slices.Contains(wanted, f.name)
-		live.Jobs = append(live.Jobs, report.JobLink{Name: f.name, Phase: phaseOf(f.status, b.follower), Link: jobLink(f.name), Shown: here})
+		live.Jobs = append(live.Jobs, report.JobLink{Name: f.name, Phase: phaseOf(f.status, b.follower), Link: jobLink(f.name), Shown: here,
+			Active: !control.Ended(f.status.GetPhase())})
 		if here {
 			shown = append(shown, *f)
 		}
@@ -102,7 +89,10 @@ func (p *Page) page(ctx context.Context, wanted, earlier []string) (*report.Page
 	page := &report.Page{Title: "fathom", Live: live}
 	for _, f := range shown {
 		if len(f.status.GetSpec()) == 0 && p.Ask != nil {
-			whole, err := p.Ask.Status(ctx, f.name)
+			if live.Banner.State != "" {
+				continue // there is nobody to ask
+			}
+			whole, err := b.complete(ctx, p.Ask, f.name)
 			if err != nil {
 				return nil, err
 			}
@@ -112,7 +102,7 @@ func (p *Page) page(ctx context.Context, wanted, earlier []string) (*report.Page
 		if err != nil {
 			return nil, err
 		}
-		run.Fields = f.fields
+		run.Fields, run.Result.Restarts = f.fields, restarts
 		run.Outcome = phaseOf(f.status, follower)
 		page.Runs = append(page.Runs, run)
 	}
@@ -148,9 +138,7 @@ func Serve(address string, page http.Handler) (*Server, error) {
 		return nil, fmt.Errorf("serve the page: %w", err)
 	}
 	key := "/" + rand.Text() + "/"
-	open, end := context.WithCancel(context.Background()) // of requests that wait for news
 	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
-		BaseContext: func(net.Listener) context.Context { return open },
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if subtle.ConstantTimeCompare([]byte(r.URL.Path), []byte(key)) == 0 {
 				http.NotFound(w, r)
@@ -163,6 +151,5 @@ func Serve(address string, page http.Handler) (*Server, error) {
 			page.ServeHTTP(w, r)
 		})}
 	identity.LimitHeaders(server)
-	server.RegisterOnShutdown(end)
 	return &Server{URL: "http://" + l.Addr().String() + key, Close: process.Serve(server, l)}, nil
 }
