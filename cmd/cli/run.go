@@ -276,7 +276,8 @@ func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f 
 		return err
 	}
 	defer func() { err = endPage(err) }()
-	p := progress.All{progress.New(a.Err, f.output == app.OutputJSON, a.Now), board}
+	curves := live.NewRecorder(board, dir)
+	p := progress.All{progress.New(a.Err, f.output == app.OutputJSON, a.Now), curves}
 	if f.tensorboard != "" {
 		events := tensorboard.New(f.tensorboard, a.Now)
 		p = append(p, events)
@@ -329,6 +330,9 @@ func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f 
 	p.Close()
 	if err != nil {
 		return explainFailure(err, dir)
+	}
+	if lost := curves.Err(); lost != nil { // the model does not depend on it
+		a.Warnf("%s: the curves may be incomplete: %v", j.Metadata.Name, lost)
 	}
 	var results []*report.Result
 	var heldBack []error

@@ -49,7 +49,7 @@ file in $` + runs.DirEnv + ` (default ~/.local/share/fathom/runs).`,
 			if len(all) > 0 {
 				metric = all[0].Result.Headline()
 			}
-			rows := [][]string{{"", "ended", "job", "valid " + metric, "test " + metric, "took", "model", "data", "changes"}}
+			rows := [][]string{{"", "ended", "job", "valid " + metric, "test " + metric, "size", "took", "model", "data", "changes"}}
 			for i, k := range all {
 				row := []string{strconv.Itoa(i + 1), k.Ended.Local().Format("2006-01-02 15:04"), k.Result.Job}
 				for _, split := range []string{"valid", "test"} {
@@ -60,9 +60,9 @@ file in $` + runs.DirEnv + ` (default ~/.local/share/fathom/runs).`,
 					row = append(row, score)
 				}
 				hash := k.Result.ModelHash[:min(8, len(k.Result.ModelHash))]
-				rows = append(rows, append(row, show.Seconds(k.Result.WallSeconds), hash, k.Data, someChanges(k.Changes)))
+				rows = append(rows, append(row, k.Result.ExportedSize(), show.Seconds(k.Result.WallSeconds), hash, k.Data, someChanges(k.Changes)))
 			}
-			a.PrintLines(show.Columns("rllrrrlll", rows))
+			a.PrintLines(show.Columns("rllrrrrlll", rows))
 			return nil
 		},
 	}
@@ -100,14 +100,18 @@ fathom runs. A job name or a day, such as 2026-12-20, selects all matching runs,
 			}
 			page := report.Page{Title: "Runs"}
 			for _, arg := range args {
-				some, err := chosen(cmd.Context(), all, arg)
+				some, err := chosen(cmd.Context(), a, all, arg)
 				if err != nil {
 					return err
 				}
-				page.Runs = append(page.Runs, some...)
+				for _, r := range some {
+					if !slices.ContainsFunc(page.Runs, func(earlier *report.Run) bool { return earlier.Name == r.Name }) {
+						page.Runs = append(page.Runs, r)
+					}
+				}
 			}
 			if len(page.Runs) == 1 {
-				page.Title = page.Runs[0].Result.Job
+				page.Title = page.Runs[0].Name
 			}
 			path, err := filepath.Abs(out)
 			if err == nil {
@@ -124,14 +128,14 @@ fathom runs. A job name or a day, such as 2026-12-20, selects all matching runs,
 	return cmd
 }
 
-// chosen are the runs that an argument means.
-func chosen(ctx context.Context, all []*runs.Kept, arg string) (some []*report.Run, err error) {
+// chosen are the runs that an argument means, under their folder or their number in the list.
+func chosen(ctx context.Context, a *app.App, all []*runs.Kept, arg string) (some []*report.Run, err error) {
+	var ids []string
+	for i, k := range all {
+		ids, k.Name = append(ids, k.ID), fmt.Sprint(i+1, " ", k.Result.Job)
+	}
 	if n, err := strconv.Atoi(arg); err == nil && n >= 1 && n <= len(all) {
 		return []*report.Run{all[n-1].Run}, nil
-	}
-	var ids []string
-	for _, k := range all {
-		ids = append(ids, k.ID)
 	}
 	for _, id := range runs.Find(ids, arg) {
 		some = append(some, all[slices.Index(ids, id)].Run)
@@ -143,12 +147,21 @@ func chosen(ctx context.Context, all []*runs.Kept, arg string) (some []*report.R
 	if err != nil || r.ModelHash == "" {
 		return nil, fault.Input(fmt.Errorf("run %q: want a number from 1 to %d, as fathom runs lists them, a job, a day, or the working directory of one finished model", arg, len(all)))
 	}
-	for _, k := range all { // which has its curves, too
+	curves, err := live.ReadCurves(arg)
+	if err != nil {
+		return nil, err
+	}
+	run := curves[r.Job]
+	for _, k := range all { // it may be a published model, or a run of an earlier release
 		if k.Result.ModelHash == r.ModelHash && k.Result.WallSeconds == r.WallSeconds {
-			return []*report.Run{k.Run}, nil
+			run = *k.Run
 		}
 	}
-	return []*report.Run{{Result: r}}, nil
+	if run.Spec == nil {
+		a.Warnf("%s has no curves and settings, and is not in the list of fathom runs: the page has only its result", text.Line(arg))
+	}
+	run.Result, run.Name, run.ID = r, arg, ""
+	return []*report.Run{&run}, nil
 }
 
 // keptRuns are the runs of this user, newest first. One that cannot be read is told and left out.

@@ -111,7 +111,7 @@ func TestARunThatEndsShowsItsLastStateAndItsRestarts(t *testing.T) {
 func TestAFailedRunShowsItsError(t *testing.T) {
 	c := openChromium(t)
 	r := watchedRun(t, c, freeAddress(t), t.TempDir(), smallRun(t)...)
-	cancel := exec.Command(process.Binary(t), "cancel", "--coordinator", r.Child("coordinator").Flag("--listen"), "--credentials", r.Credentials())
+	cancel := exec.Command(process.Binary(t), "cancel", "small", "--coordinator", r.Child("coordinator").Flag("--listen"), "--credentials", r.Credentials())
 	if said, err := cancel.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, said)
 	}

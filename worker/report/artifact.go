@@ -39,6 +39,14 @@ func ArtifactOf(dir string, m *artifact.Manifest) *Artifact {
 // Sizes is the one size that people are told.
 func (r *Artifact) Sizes() string { return show.Bytes(cmp.Or(r.Bytes, r.FileBytes)) }
 
+// ExportedSize is the size of the exported model, for a table of runs.
+func (r *Result) ExportedSize() string {
+	if r.Artifact == nil {
+		return "-"
+	}
+	return r.Artifact.Sizes()
+}
+
 // decodedBytes estimates what a server with one core decodes of a compact model: the network, an index, and a cache of all rows up to
 // its limit (see network.Scorer.CacheRows).
 func decodedBytes(m *artifact.Manifest) (n int64) {

@@ -65,15 +65,8 @@ func (r *Result) briefLines() []string {
 	for _, l := range r.Gate.Lines() {
 		lines = append(lines, show.Wrap(l, 80)...)
 	}
-	if r.KeptEpoch > 0 {
-		last := r.Epochs[len(r.Epochs)-1].Epoch
-		kept := fmt.Sprintf("kept     epoch %d of %d", r.KeptEpoch, last)
-		if r.Stopped != "" && r.KeptEpoch == last { // an epoch has several validations
-			kept = fmt.Sprintf("kept     the best model of epoch %d, in which training stopped", last)
-		} else if r.Stopped != "" {
-			kept += "; training stopped early"
-		}
-		lines = append(lines, kept)
+	if kept := r.keptModel(); kept != "" {
+		lines = append(lines, "kept     "+kept)
 	}
 	if len(r.Restarts) > 0 {
 		lines = append(lines, usageLines(nil, r.Restarts)[1:]...)
@@ -83,6 +76,21 @@ func (r *Result) briefLines() []string {
 		lines = append(lines, "         "+choseCaveat)
 	}
 	return append(lines, r.identityLines()...)
+}
+
+// keptModel says from which epoch the model is. It is empty for a job without validations.
+func (r *Result) keptModel() string {
+	if r.KeptEpoch == 0 || len(r.Epochs) == 0 {
+		return ""
+	}
+	last := r.Epochs[len(r.Epochs)-1].Epoch
+	switch {
+	case r.Stopped == "":
+		return fmt.Sprintf("epoch %d of %d", r.KeptEpoch, last)
+	case r.KeptEpoch == last: // an epoch has several validations
+		return fmt.Sprintf("the best model of epoch %d, in which training stopped", last)
+	}
+	return fmt.Sprintf("epoch %d of %d; training stopped early", r.KeptEpoch, last)
 }
 
 // savingLines say what the exported model has saved and lost, and compared with what. There are none without a serving budget.

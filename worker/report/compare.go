@@ -2,8 +2,10 @@ package report
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
@@ -13,14 +15,15 @@ type comparison struct {
 	Curves   []*plot
 	Scores   [][]string
 	Settings [][]string // in which they differ
+	Unknown  []string   // the runs without settings
 }
 
 // compare draws the last stage of every run.
 func compare(runs []*Run) *comparison {
 	var loss, headline, valid lines
 	metric := runs[0].Result.Headline()
-	for i, r := range runs {
-		name := fmt.Sprintf("%d %s", i+1, r.Result.Job)
+	for _, r := range runs {
+		name := r.name()
 		stage := ""
 		if n := len(r.Moments); n > 0 {
 			stage = r.Moments[n-1].Stage
@@ -41,7 +44,8 @@ func compare(runs []*Run) *comparison {
 			}
 		}
 	}
-	c := &comparison{Scores: comparedScores(runs), Settings: comparedSettings(runs)}
+	c := &comparison{Scores: comparedScores(runs)}
+	c.Settings, c.Unknown = comparedSettings(runs)
 	for _, p := range []*plot{loss.plot("loss", "Training loss"), valid.plot("valid-loss", "Log loss on the validation split"), headline.plot("valid-"+metric, MetricTitle(metric)+" on the validation split")} {
 		if p != nil {
 			c.Curves = append(c.Curves, p)
@@ -52,9 +56,13 @@ func compare(runs []*Run) *comparison {
 
 func comparedScores(runs []*Run) [][]string {
 	metric := runs[0].Result.Headline()
-	rows := [][]string{{"run", "valid " + metric, "test " + metric, "valid log loss", "test log loss", "steps", "samples/s", "model"}}
-	for i, r := range runs {
-		row := []string{fmt.Sprintf("%d %s", i+1, r.Result.Job)}
+	rows := [][]string{{"run", "valid " + metric, "test " + metric, "valid log loss", "test log loss", "size", "steps", "samples/s", "model"}}
+	judged, best := bestRuns(runs, metric)
+	for _, r := range runs {
+		row := []string{r.name()}
+		if slices.Contains(best, r) {
+			row[0] += " (best " + judged + " " + MetricTitle(metric) + ")"
+		}
 		for _, of := range []func(Quality) string{func(q Quality) string { return q.Cell(metric) }, lossCell} {
 			for _, split := range []string{"valid", "test"} {
 				text := "-"
@@ -64,9 +72,33 @@ func comparedScores(runs []*Run) [][]string {
 				row = append(row, text)
 			}
 		}
-		rows = append(rows, append(row, show.Grouped(r.Result.Steps), show.Rate(r.Result.SamplesPerSecond), show.Clip(r.Result.ModelHash, 9)))
+		rows = append(rows, append(row, r.Result.ExportedSize(), show.Grouped(r.Result.Steps), show.Rate(r.Result.SamplesPerSecond), show.Clip(r.Result.ModelHash, 9)))
 	}
 	return rows
+}
+
+// bestRuns returns the finished runs with the best score. The test split judges only if fewer than two runs have a validation.
+func bestRuns(runs []*Run, metric string) (split string, best []*Run) {
+	m, _ := eval.MetricNamed(metric) // a headline is a known metric
+	for _, split := range []string{"valid", "test"} {
+		scores, top := map[*Run]Measure{}, Measure(math.Inf(-1))
+		for _, r := range runs {
+			q, scored := r.Result.Delivered()[split]
+			if own, v := q.Headline(); scored && own == metric && v.Defined() && r.state == nil {
+				if m.Less {
+					v = -v
+				}
+				scores[r], top = v, max(top, v)
+			}
+		}
+		if len(scores) > 1 {
+			return split, slices.DeleteFunc(slices.Clone(runs), func(r *Run) bool {
+				v, scored := scores[r]
+				return !scored || v < top
+			})
+		}
+	}
+	return "", nil
 }
 
 // lossCell writes the log loss. The lists of a recommender have none.
@@ -77,19 +109,20 @@ func lossCell(q Quality) string {
 	return fmt.Sprintf("%.4f", q.LogLoss)
 }
 
-// comparedSettings are the fields of the jobs that are not the same in all, with the value of each.
-func comparedSettings(runs []*Run) [][]string {
+// comparedSettings are the fields of the jobs that are not the same in all, with the value of each. unknown names the runs
+// whose settings were not kept, or are of another version.
+func comparedSettings(runs []*Run) (rows [][]string, unknown []string) {
 	var jobs []*job.Job
+	rows = [][]string{{"setting"}}
 	for _, r := range runs {
-		j, err := job.FromJSON(r.Spec)
-		if err != nil {
-			return nil // of another version: its settings cannot be told
+		if j, err := job.FromJSON(r.Spec); err != nil {
+			unknown = append(unknown, r.name())
+		} else {
+			jobs, rows[0] = append(jobs, j), append(rows[0], r.name())
 		}
-		jobs = append(jobs, j)
 	}
-	rows := [][]string{{"setting"}}
-	for i := range jobs {
-		rows[0] = append(rows[0], fmt.Sprint(i+1))
+	if len(jobs) == 0 {
+		return nil, unknown
 	}
 	for i, other := range jobs[1:] {
 		for _, d := range job.Differences(jobs[0], other) {
@@ -106,7 +139,7 @@ func comparedSettings(runs []*Run) [][]string {
 		}
 	}
 	if len(rows) == 1 {
-		return nil
+		return nil, unknown
 	}
-	return rows
+	return rows, unknown
 }

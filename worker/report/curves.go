@@ -1,7 +1,9 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/text/show"
@@ -58,8 +60,11 @@ func curves(scores []Score, moments []Moment) []*plot {
 	return plots
 }
 
-// Up to so many epochs are marked, and have names instead of numbers.
-const epochsMarked, epochsNamed = 20, 6
+// epochsMarked is how many epochs a diagram can mark.
+const epochsMarked = 20
+
+// epochNameWidth is the room for a label such as "epoch 12" on a phone, and epochNumberWidth the room for its number alone.
+const epochNameWidth, epochNumberWidth = 68, 26
 
 // endEpochs marks where epochs end: at the last validation of each.
 func (p *plot) endEpochs(scores []Score) {
@@ -72,13 +77,20 @@ func (p *plot) endEpochs(scores []Score) {
 			p.Epochs = append(p.Epochs, tick{at, fmt.Sprint(s.Epoch)})
 		}
 	}
-	switch n := len(p.Epochs); {
-	case n > epochsMarked:
+	if len(p.Epochs) > epochsMarked {
 		p.Epochs = nil
-	case n <= epochsNamed:
-		for i := range p.Epochs {
-			p.Epochs[i].Label = "epoch " + p.Epochs[i].Label
+	}
+	slices.SortStableFunc(p.Epochs, func(a, b tick) int { return cmp.Compare(a.At, b.At) }) // the stages of a search overlap
+	labelled := math.Inf(-1)
+	for i, e := range p.Epochs {
+		switch room := e.At - labelled; {
+		case room < epochNumberWidth:
+			p.Epochs[i].Label = ""
+			continue
+		case room >= epochNameWidth:
+			p.Epochs[i].Label = "epoch " + e.Label
 		}
+		labelled = e.At
 	}
 }
 
@@ -124,6 +136,9 @@ func (l lines) plot(id, yLabel string) *plot {
 	}
 	p := newPlot(steps, plotHeight, yLabel, l...)
 	p.ID = id
+	if slices.ContainsFunc(l, func(s series) bool { return slices.ContainsFunc(s.Points, func(p point) bool { return p.Mark }) }) {
+		p.Note = "A large dot is a validation that was better than all before."
+	}
 	return p
 }
 

@@ -32,14 +32,41 @@ func newDaysSection(days []Day) *daysSection {
 	}
 	days = withNotesOnce(days)
 	rows := dayRows(days)
-	s := &daysSection{Plots: dayPlots(days), Heads: rows[0][:len(rows[0])-1], Legend: dayLegend(days)}
+	last := len(rows[0]) - 1
+	// The outcome follows the name, where a phone has it in view.
+	heads := slices.Concat([]string{rows[0][0], rows[0][last-1]}, rows[0][1:last-1])
+	s := &daysSection{Plots: dayPlots(days), Heads: heads, Legend: dayLegend(days)}
 	shown := days[len(days)-len(rows[1:]):]
+	gaps := missingDates(shown)
 	for i, row := range slices.Backward(rows[1:]) {
-		last := len(row) - 1
 		odd := shown[i].Outcome != DayPublished || shown[i].Note != ""
 		s.Rows = append(s.Rows, dayRow{Name: row[0], Figures: row[1 : last-1], Outcome: row[last-1], Remarks: row[last], Odd: odd})
+		if dates := gaps[i]; dates != "" {
+			s.Rows = append(s.Rows, dayRow{Name: dates, Outcome: "no data", Figures: slices.Repeat([]string{"-"}, last-2),
+				Remarks: "No file has this date. A follower ignores files of 0 bytes.", Odd: true})
+		}
 	}
 	return s
+}
+
+// missingDates has the dates between a day and the day before, by its index. It is empty unless most days follow each other daily.
+func missingDates(days []Day) map[int]string {
+	const day = 24 * time.Hour
+	gaps := map[int]string{}
+	for i := 1; i < len(days); i++ {
+		before, after := days[i-1].Time, days[i].Time
+		if before.IsZero() || after.Sub(before).Round(day) <= day {
+			continue
+		}
+		gaps[i] = before.Add(day).Format(time.DateOnly)
+		if after.Sub(before).Round(day) > 2*day {
+			gaps[i] += " to " + after.Add(-day).Format(time.DateOnly)
+		}
+	}
+	if 2*len(gaps) >= len(days) {
+		return nil
+	}
+	return gaps
 }
 
 // withNotesOnce leaves the note on a training only to the newest of its days.

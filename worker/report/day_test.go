@@ -3,6 +3,7 @@ package report
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
@@ -68,5 +69,25 @@ func TestAPageHasTheNoteOnATrainingOnce(t *testing.T) {
 	rows := newDaysSection([]Day{noted, {Link: 1, Outcome: DayHeldBack}, noted}).Rows
 	if rows[0].Remarks != "NOTE: a change" || rows[2].Remarks != "" || rows[2].Odd {
 		t.Errorf("the rows are %+v", rows)
+	}
+}
+
+func TestAPageHasARowForADayWithoutData(t *testing.T) {
+	for want, dates := range map[string][]int{
+		"d d 2026-01-03 d d":             {1, 2, 4, 5},
+		"d 2026-01-03 to 2026-01-05 d d": {1, 2, 6},
+		"d d d":                          {1, 8, 15}, // weekly files
+	} {
+		var days []Day
+		for _, date := range dates {
+			days = append(days, Day{Name: "d", Time: time.Date(2026, 1, date, 23, 59, 59, 0, time.UTC)})
+		}
+		var names []string
+		for _, row := range newDaysSection(days).Rows {
+			names = append(names, row.Name)
+		}
+		if got := strings.Join(names, " "); got != want {
+			t.Errorf("the rows are %q, want %q", got, want)
+		}
 	}
 }

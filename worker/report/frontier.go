@@ -138,7 +138,7 @@ func (s *section) addFrontier(f *frontier.Frontier) {
 		}
 	}
 	score := f.Points[0].Score
-	size := xAxis{label: "size of the artifact, KB", unit: 1000, text: func(v float64) string { return show.Grouped(uint64(v / 1000)) }, log: true}
+	size := xAxis{label: "size of the artifact, KiB", unit: 1024, text: func(v float64) string { return show.Grouped(uint64(v / 1024)) }, log: true}
 	s.Frontier = newPlot(size, plotHeight, MetricTitle(score.Metric)+" on the "+score.Split+" split", front, chosen, plain)
 	s.Frontier.ID = s.ID + "/frontier"
 	s.Small, s.SmallNotes = slices.Insert(s.Small, 0, frontierRows(f)), slices.Insert(s.SmallNotes, 0, frontierNote(f))

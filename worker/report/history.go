@@ -1,6 +1,7 @@
 package report
 
 import (
+	"math"
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
@@ -36,7 +37,8 @@ func AddMoment(moments []Moment, s *proto.JobStatus, now time.Time) []Moment {
 		if m.Stage != last.Stage && m.Loss == last.Loss {
 			return moments // it is still that of the stage before
 		}
-		if m.Stage == last.Stage && (m.Step <= last.Step || m.Seconds-last.Seconds < max(shortest, m.Seconds/share)) {
+		// The seconds begin anew if a job is resumed from a checkpoint.
+		if m.Stage == last.Stage && (m.Step <= last.Step || math.Abs(m.Seconds-last.Seconds) < max(shortest, m.Seconds/share)) {
 			return moments
 		}
 	}

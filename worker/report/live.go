@@ -100,10 +100,10 @@ type state struct {
 	Percent       float64 // of its steps
 	Facts         []tile
 	// Active says that the job has not ended. Only then does it have a Pace: its speed and the time left.
-	Active bool
-	Pace []tile
-	Warnings      []string
-	Error         string
+	Active   bool
+	Pace     []tile
+	Warnings []string
+	Error    string
 }
 
 // RunOf is a job as the coordinator reports it, also one that goes on.

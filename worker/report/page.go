@@ -32,11 +32,15 @@ type Run struct {
 	Spec    json.RawMessage `json:"spec"` // of the job, resolved
 	// ID names a run that is kept: the beginning of its file's name.
 	ID string `json:"-"`
+	// Name is how the user knows the run, if its job's name does not tell it from others.
+	Name string `json:"-"`
 	// Outcome replaces "done" on the page, for a job of a follower whose model is not used.
 	Outcome string `json:"-"`
 	// state is how a job is that goes on; nil: it is done.
 	state *state
 }
+
+func (r *Run) name() string { return cmp.Or(r.Name, r.Result.Job) }
 
 // Page is what a browser shows: a section for every run.
 type Page struct {
@@ -139,7 +143,7 @@ type tile struct{ Value, Label string }
 
 func newSection(run *Run) section {
 	r := run.Result
-	s := section{ID: cmp.Or(run.ID, r.Job), Name: r.Job, Phase: cmp.Or(run.Outcome, "done"), Tiles: run.tiles(), State: run.state, Scores: r.measured().scoreRows(), Tables: r.tableRows(), IDs: idRows(r.IDs), Costs: r.costRows(), Curves: curves(run.Scores, run.Moments)}
+	s := section{ID: cmp.Or(run.ID, run.name()), Name: run.name(), Phase: cmp.Or(run.Outcome, "done"), Tiles: run.tiles(), State: run.state, Scores: r.measured().scoreRows(), Tables: r.tableRows(), IDs: idRows(r.IDs), Costs: r.costRows(), Curves: curves(run.Scores, run.Moments)}
 	if s.Tasks, s.Network = r.measured().taskTables(), networkOf(run.Spec); len(s.Tasks) > 0 {
 		s.Scores = nil
 	}
@@ -156,6 +160,9 @@ func newSection(run *Run) section {
 		s.Warnings = append(s.Warnings, run.state.Warnings...)
 	} else {
 		s.Notes = append(s.Notes, "model hash "+r.ModelHash)
+	}
+	if kept := r.keptModel(); kept != "" && run.state == nil {
+		s.Notes = append(s.Notes, "Kept: "+kept+".")
 	}
 	if r.Stopped != "" {
 		s.Notes = append(s.Notes, "Stopped early: "+r.Stopped+".")

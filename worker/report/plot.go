@@ -20,6 +20,7 @@ type plot struct {
 	Lines                    []tick // vertical ones
 	Epochs                   []tick // where they end
 	Hidden                   int    // points below the frame
+	Note                     string // ends the legend
 
 	toX, toY func(float64) float64
 }

@@ -28,8 +28,10 @@ type Board struct {
 	jobs     []*followed // in the order in which they were heard of
 	// The failures are kept apart from the routine events, which would push them out.
 	happened, failures []report.Event
-	told     int // events so far
-	restarts map[string]int // by process
+	told               int            // events so far
+	restarts           map[string]int // by process
+	// earlier has the curves from before a run was resumed, by job.
+	earlier map[string]report.Run
 	presence
 	cluster  cluster
 	trials   *report.Trials
@@ -106,7 +108,7 @@ func (b *Board) job(name string) *followed {
 			return f
 		}
 	}
-	f := &followed{name: name}
+	f := &followed{name: name, moments: b.earlier[name].Moments, fields: b.earlier[name].Fields}
 	b.jobs = append(b.jobs, f)
 	return f
 }
@@ -126,10 +128,13 @@ func (b *Board) Close() {}
 func (b *Board) Run(r *report.Result) *report.Run {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	f := b.job(r.Job)
 	r = new(*r)
 	r.Restarts = maps.Clone(b.restarts) // the result of a seed or of a trial has none of its own
-	return &report.Run{Result: r, Scores: report.StatusOf(f.status).Scores, Moments: f.moments, Fields: f.fields, Spec: f.status.GetSpec()}
+	return new(b.job(r.Job).run(r))
+}
+
+func (f *followed) run(r *report.Result) report.Run {
+	return report.Run{Result: r, Scores: report.StatusOf(f.status).Scores, Moments: f.moments, Fields: f.fields, Spec: f.status.GetSpec()}
 }
 
 // happen adds a routine event.

@@ -39,6 +39,7 @@ func (p *Page) addEarlier(page *report.Page, jobs, wanted []string) error {
 		if err != nil {
 			return err
 		}
+		k.Name = runs.JobOf(id) + ", " + runs.EndOf(id).Format("2 Jan 15:04:05")
 		page.Runs = append(page.Runs, k.Run)
 	}
 	link := func(ids ...string) string { return "?" + url.Values{"job": jobs, "run": ids}.Encode() }
