@@ -24,6 +24,9 @@ func compare(runs []*Run) *comparison {
 	metric := runs[0].Result.Headline()
 	for _, r := range runs {
 		name := r.name()
+		if r.Result.shrunk() { // the table has the scores of the exported model
+			name += ", " + FullModel
+		}
 		stage := ""
 		if n := len(r.Moments); n > 0 {
 			stage = r.Moments[n-1].Stage

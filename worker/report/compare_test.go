@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/worker/report/jobtest"
 )
 
 func TestTheBestRunIsMarked(t *testing.T) {
@@ -28,5 +29,19 @@ func TestTheBestRunIsMarked(t *testing.T) {
 		if got := strings.Join(names, ", "); got != want {
 			t.Errorf("the runs are %q, want %q", got, want)
 		}
+	}
+}
+
+func TestAComparisonHasTheExportedModelOfABudget(t *testing.T) {
+	t.Parallel()
+	s := jobtest.Done()
+	r := shrunkResult(t, s, `{"valid": {"auc": 0.52, "logloss": 0.66, "samples": 100}}`)
+	r.Artifact = &Artifact{Bytes: 7168}
+	c := compare([]*Run{{Name: "tiny", Result: r, Scores: StatusOf(s).Scores}, searchedRun()})
+	if row := strings.Join(c.Scores[1], " "); !strings.HasPrefix(row, "tiny 0.5200 - 0.6600 - 7.0 KiB") {
+		t.Errorf("the row is %q", row)
+	}
+	if name := c.Curves[1].Series[0].Name; name != "tiny, full model" {
+		t.Errorf("the curve is called %q", name)
 	}
 }

@@ -43,7 +43,7 @@ func newDaysSection(days []Day) *daysSection {
 		s.Rows = append(s.Rows, dayRow{Name: row[0], Figures: row[1 : last-1], Outcome: row[last-1], Remarks: row[last], Odd: odd})
 		if dates := gaps[i]; dates != "" {
 			s.Rows = append(s.Rows, dayRow{Name: dates, Outcome: "no data", Figures: slices.Repeat([]string{"-"}, last-2),
-				Remarks: "No file has this date. A follower ignores files of 0 bytes.", Odd: true})
+				Remarks: "No update has had a file of this date. A follower ignores files of 0 bytes.", Odd: true})
 		}
 	}
 	return s
