@@ -11,8 +11,10 @@ type Lookup struct {
 	Key string
 	// Columns has, for each column of the table, the column of the records that it fills. That may be empty.
 	Columns []string
-	// Place finds the row of a key.
-	Place func(key string) (row int, listed bool)
+	// Rows returns the row for the key of each of n records, or -1.
+	Rows func(n int, key func(record int) string) []int
+	// Prefetch may be nil. It brings rows into the processor's cache, and skips negative ones.
+	Prefetch func(rows []int)
 	// Add adds the value in a row and a column of the table to a column of v.
 	Add func(v *Values, to, row, from int) error
 }
@@ -77,6 +79,9 @@ func (v *Values) Complete(n int) (unlisted int, keyColumn string, err error) {
 			return 0, "", ErrTooManyValues
 		}
 		rows := l.rowsOf(v)
+		if l.Prefetch != nil {
+			l.Prefetch(rows)
+		}
 		for from, to := range l.to {
 			if to < 0 || !v.sent.lacksAny(to) {
 				continue
@@ -114,17 +119,15 @@ func (v *Values) Complete(n int) (unlisted int, keyColumn string, err error) {
 	return max(unlisted, len(lacking)), keyColumn, nil
 }
 
-// These stand for the row of a record whose key is missing, or is not in the table.
-const noKey, noRow = -1, -2
+// These stand for the row of a record whose key is not in the table, or is missing.
+const noRow, noKey = -1, -2
 
 // rowsOf returns the row of each key that was sent. A key in the context is sent once.
 func (l *lookup) rowsOf(v *Values) []int {
-	rows := make([]int, v.Count(l.key))
-	for record := range rows {
-		key := v.sent.view(l.key, record)
-		if row, listed := l.Place(key); listed {
-			rows[record] = row
-		} else if rows[record] = noRow; key == "" {
+	key := func(record int) string { return v.sent.view(l.key, record) }
+	rows := l.Rows(v.Count(l.key), key)
+	for record, row := range rows {
+		if row == noRow && key(record) == "" {
 			rows[record] = noKey
 		}
 	}

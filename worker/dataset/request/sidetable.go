@@ -3,6 +3,7 @@ package request
 import (
 	"fmt"
 	"math"
+	"runtime"
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
@@ -51,7 +52,23 @@ func (v *Values) Prepare(j source.Joined) (*Lookup, error) {
 		request.addParts(to, parts[ends[cell]:ends[cell+1]])
 		return nil
 	}
-	return &Lookup{Key: j.On, Columns: j.Names, Place: j.Place, Add: add}, nil
+	l := &Lookup{Key: j.On, Columns: j.Names, Rows: j.Rows, Add: add}
+	if len(parts) > 0 {
+		l.Prefetch = func(rows []int) { prefetchParts(parts, ends, len(columns), rows) }
+	}
+	return l, nil
+}
+
+// prefetchParts reads the first and the last part of each row. In so short a loop, the processor waits for many rows at once.
+func prefetchParts(parts []encodedPart, ends []int32, columns int, rows []int) {
+	var sum uint64
+	for _, row := range rows {
+		if row >= 0 {
+			first, end := int(ends[row*columns]), int(ends[(row+1)*columns])
+			sum += parts[min(first, len(parts)-1)].bits + parts[max(end, 1)-1].bits
+		}
+	}
+	runtime.KeepAlive(sum)
 }
 
 // addFromTable adds a cell of a side table to a column.

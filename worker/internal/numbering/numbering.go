@@ -10,6 +10,9 @@ type Keys struct {
 	slots []slot // at most half full
 }
 
+// largeSlots is the size from which the memory of the slots matters more than the time to grow them.
+const largeSlots = 1 << 20
+
 type slot struct {
 	key   shard.Key
 	after int32 // the number plus 1, and 0 in a free slot
@@ -34,7 +37,11 @@ func (m *Keys) Find(k shard.Key) int32 {
 // Add returns the number of a key, and gives a new key the next one.
 func (m *Keys) Add(k shard.Key) int32 {
 	if 2*len(m.All) >= len(m.slots) {
-		m.slots = make([]slot, max(1<<10, 4*len(m.slots)))
+		growth := 4
+		if len(m.slots) >= largeSlots {
+			growth = 2
+		}
+		m.slots = make([]slot, max(1<<10, growth*len(m.slots)))
 		for i, known := range m.All {
 			*m.slot(known) = slot{known, int32(i + 1)}
 		}
@@ -46,6 +53,9 @@ func (m *Keys) Add(k shard.Key) int32 {
 	}
 	return s.after - 1
 }
+
+// Bytes is the memory of the keys and their slots.
+func (m *Keys) Bytes() int64 { return 8*int64(cap(m.All)) + 16*int64(len(m.slots)) }
 
 // Reset forgets all keys, and keeps the memory.
 func (m *Keys) Reset() {

@@ -219,5 +219,16 @@ func (c *Catalog) give(ranker *Model, v *request.Values, to, item, column int) e
 // Lookup lets the records of a model have only the ids of their items.
 func (c *Catalog) Lookup(of *Model) *request.Lookup {
 	add := func(v *request.Values, to, item, column int) error { return c.give(of, v, to, item, column) }
-	return &request.Lookup{Key: c.Columns[0], Columns: slices.Clone(c.Columns), Place: c.Place, Add: add}
+	return &request.Lookup{Key: c.Columns[0], Columns: slices.Clone(c.Columns), Rows: c.places, Add: add}
+}
+
+// places returns the place of each of n ids, or -1.
+func (c *Catalog) places(n int, id func(record int) string) []int {
+	all := slices.Repeat([]int{-1}, n)
+	for record := range all {
+		if place, listed := c.Place(id(record)); listed {
+			all[record] = place
+		}
+	}
+	return all
 }

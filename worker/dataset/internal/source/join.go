@@ -9,6 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
@@ -119,10 +120,9 @@ func (j *joining) fill(columns []arrow.Array) cells.Matches {
 	for r := range rows {
 		text = keyText(text[:0], r)
 		key := j.ids.Key(cells.UnsafeString(text))
-		if row, listed := j.rows[key]; listed {
-			rows[r] = row
+		if rows[r] = j.rows.Find(shard.Key(key)); rows[r] >= 0 {
 			found.Listed++
-		} else if rows[r] = -1; key != 0 && !j.storesAll() {
+		} else if key != 0 && !j.storesAll() {
 			found.Unlisted = append(found.Unlisted, r)
 		}
 	}

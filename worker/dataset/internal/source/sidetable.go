@@ -22,10 +22,12 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/machine"
+	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/internal/numbering"
 )
 
 // SideTable is a job.SideTable in memory. Its columns have the names of its files. It is safe for concurrent use.
@@ -34,17 +36,23 @@ type SideTable struct {
 	// types has the type that the files give each column, or nil where they give none.
 	types []arrow.DataType
 	ids   IDs
-	rows  map[uint64]int32
+	rows  numbering.Keys
 	// lists says which columns have lists, whose cells are JSON.
 	lists []bool
 	// gatherers make the columns of record batches: see newGatherer.
 	gatherers []func() gatherer
 }
 
-// Place finds the row of a key.
-func (t *SideTable) Place(key string) (row int, listed bool) {
-	at, listed := t.rows[t.ids.Key(key)]
-	return int(at), listed
+// Rows returns the row of each key, or -1. It hashes all keys first, so that the processor waits for many slots at once.
+func (t *SideTable) Rows(n int, key func(record int) string) []int {
+	hashes, rows := make([]shard.Key, n), make([]int, n)
+	for record := range hashes {
+		hashes[record] = shard.Key(t.ids.Key(key(record)))
+	}
+	for record, hash := range hashes {
+		rows[record] = int(t.rows.Find(hash))
+	}
+	return rows
 }
 
 // HasLists reports whether the cells of a column are lists.
@@ -202,7 +210,7 @@ func (r *tableReading) read(ctx context.Context) (_ *SideTable, err error) {
 	if r.data, err = Fit(r.files[0], r.data, []string{r.spec.Key}); err != nil {
 		return nil, err
 	}
-	t := &SideTable{ids: IDs{normal.New(r.data.Missing, r.data.Rules)}, rows: map[uint64]int32{}}
+	t := &SideTable{ids: IDs{normal.New(r.data.Missing, r.data.Rules)}}
 	if t.Columns, err = r.columns(); err != nil {
 		return nil, err
 	}
@@ -245,7 +253,7 @@ func sideTableBytesMax() int64 {
 
 // Bytes is about the memory of the table, with its index and its gatherers.
 func (t *SideTable) Bytes() int64 {
-	return int64(len(t.text)) + 12*int64(len(t.ends)) + 24*int64(len(t.rows))
+	return int64(len(t.text)) + 12*int64(len(t.ends)) + t.rows.Bytes()
 }
 
 // columns lists the key, and then the wanted columns that the files have.
@@ -300,10 +308,9 @@ func (r *tableReading) add(t *SideTable, opened *Texts, batch *cells.Records) (e
 		if key == 0 {
 			continue
 		}
-		if _, twice := t.rows[key]; twice {
+		if int(t.rows.Add(shard.Key(key))) < t.Len() {
 			return bad(row, "the key %s in column %q is repeated: keep one row for each key, such as the newest", fault.Clip(string(cell)), t.Columns[0])
 		}
-		t.rows[key] = int32(t.Len())
 		for c, text := range texts {
 			cell = text(cell[:0], row)
 			if numbers[c] && r.data.Decimal == "," {
