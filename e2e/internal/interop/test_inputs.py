@@ -48,7 +48,9 @@ def test_scoring_names_numbers_and_vectors_that_differ_from_training(fathom):
         table.assign(**columns).to_csv("later.csv", index=False)
         for command in ["predict", "--out=scores.csv"], ["evaluate"]:
             status, text = said(*command, "--model=model", "--data=later.csv")
-            assert (status, "".join(re.findall(r"(?:field|dense input) \w+ (?:is missing|differs)", text))) == (0, wanted), text
+            refused = command[0] == "predict" and wanted.endswith("is missing")
+            named = "".join(re.findall(r"(?:field|dense input) \w+ (?:is missing|differs)", text))
+            assert (status, named) == (64 if refused else 0, wanted), text
 
 
 def test_tags_have_one_score_however_they_are_written(fathom):
