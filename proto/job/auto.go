@@ -115,7 +115,7 @@ func (s *Spec) prepareForRules(given func(path string) bool) (paths []string) {
 			paths = append(paths, rule.path)
 		}
 	}
-	if given(rowOptimizer + ".name") {
+	if s.namesAnother(given) {
 		paths = append(paths, autoShared)
 	}
 	return paths

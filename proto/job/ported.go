@@ -13,10 +13,15 @@ import (
 // that takes in the usual rates of Adam, up to 0.005. "Low learning rates" in e2e/measure/README.md has the measurements.
 const starvingShare = 0.035
 
-// shareOptimizer gives the network all settings of the rows' optimizer, if the job names that one and has no other. It returns
+// namesAnother reports whether the job names another optimizer than the default. Writing out the default's name changes nothing.
+func (s *Spec) namesAnother(given func(path string) bool) bool {
+	return given(rowOptimizer+".name") && s.Train.Optimizer.Name != optim.LAMB
+}
+
+// shareOptimizer gives the network all settings of the rows' optimizer, if the job names another than LAMB and has no second one. It returns
 // given, with those settings of the network added.
 func (s *Spec) shareOptimizer(given func(path string) bool) func(path string) bool {
-	if !given(rowOptimizer+".name") || s.Train.DenseOptimizer != nil {
+	if !s.namesAnother(given) || s.Train.DenseOptimizer != nil {
 		return given
 	}
 	s.Train.DenseOptimizer = new(s.Train.Optimizer.Dense())

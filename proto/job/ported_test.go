@@ -21,6 +21,14 @@ func TestANamedOptimizerHoldsForTheWholeModel(t *testing.T) {
 	}
 }
 
+func TestNamingTheDefaultOptimizerChangesNothing(t *testing.T) {
+	const rate = "spec.train.optimizer.learning_rate=0.02"
+	unnamed, named := mustParse(t, "f", bare, rate).ForRows(5000), mustParse(t, "f", bare, rate, "spec.train.optimizer.name=lamb").ForRows(5000)
+	if named.Digest() != unnamed.Digest() {
+		t.Errorf("name: lamb changes %v", Differences(unnamed, named))
+	}
+}
+
 func TestARateForAdamIsRefusedForAnUnnamedLAMB(t *testing.T) {
 	const rows, dense = "spec.train.optimizer.", "spec.train.dense_optimizer."
 	for sets, want := range map[string]string{

@@ -3282,10 +3282,10 @@ spec:
                     minimum: 0
                     type: number
                   optimizer:
-                    description: The optimizer of the embedding tables. If it has
-                      a `name` and there is no `dense_optimizer`, its settings hold
-                      for the network too. A setting that only some optimizers have
-                      lists them in parentheses. See optimizers.
+                    description: The optimizer of the embedding tables. If it is not
+                      LAMB and there is no `dense_optimizer`, its settings hold for
+                      the network too. A setting that only some optimizers have lists
+                      them in parentheses. See optimizers.
                     properties:
                       accumulator:
                         description: The initial value of the accumulated squared
