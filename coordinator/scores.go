@@ -21,8 +21,8 @@ const scoreBytes = 100
 // at every phase change and must not grow with them, in records that are named by the
 // first score they have. Only the last record is written again.
 //
-// Programs up to commit 0ab2324 kept all scores in the position. They are taken over at the
-// job's next change; such a program cannot go on with a job that was written since.
+// Release 0.1 kept all scores in the position. They are taken over at the
+// job's next change; that release cannot go on with a job that was written since.
 type storedScores struct {
 	all  []*proto.Score // as read; they belong to the position then
 	last int            // the first score of the last record

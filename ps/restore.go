@@ -40,7 +40,7 @@ const seedIndex = 1
 func openCheckpoint(ctx context.Context, from *proto.RestoreSource) (checkpoint.Bucket, *checkpoint.Manifest, error) {
 	b, m, err := checkpoint.OpenManifest(ctx, from.GetLocation())
 	if err == nil && m.Step != from.GetStep() {
-		err = fmt.Errorf("the checkpoint is of step %d, step %d was ordered", m.Step, from.GetStep())
+		err = fmt.Errorf("the checkpoint has step %d, want %d", m.Step, from.GetStep())
 	}
 	return b, m, err
 }

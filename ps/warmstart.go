@@ -259,7 +259,7 @@ func inheritArtifact(ctx context.Context, from *proto.RestoreSource, builder *fs
 	}
 	defer func() { err = errors.Join(err, a.Close()) }()
 	if a.Manifest.Step != from.GetStep() {
-		return fmt.Errorf("the model is of step %d, step %d was ordered", a.Manifest.Step, from.GetStep())
+		return fmt.Errorf("warm start from %s: the model has step %d, want %d", from.GetLocation(), a.Manifest.Step, from.GetStep())
 	}
 	if err := rearrange(builder, a.Manifest.Job, from.GetRearrangeFor()); err != nil {
 		return err

@@ -63,7 +63,7 @@ func TestExportRefusesWeightsThatDoNotFit(t *testing.T) {
 	}
 }
 
-// TestOverflowedArtifactGoesNoFurther: testdata/overflowed is an f16 export by commit aa0f397 with infinite weights.
+// TestOverflowedArtifactGoesNoFurther: testdata/overflowed is an f16 export by release 0.2 with infinite weights.
 func TestOverflowedArtifactGoesNoFurther(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{

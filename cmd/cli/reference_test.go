@@ -77,12 +77,14 @@ func TestReferenceOfTheCommandsIsCurrent(t *testing.T) {
 	}
 }
 
+// withSubcommands returns a command and all below it, without the hidden ones.
 func withSubcommands(c *cobra.Command) []*cobra.Command {
+	if c.Hidden {
+		return nil
+	}
 	all := []*cobra.Command{c}
 	for _, sub := range c.Commands() {
-		if !sub.Hidden {
-			all = append(all, withSubcommands(sub)...)
-		}
+		all = append(all, withSubcommands(sub)...)
 	}
 	return all
 }

@@ -19,9 +19,9 @@ import (
 // errors, which needs no earlier records. Any other update keeps nothing.
 
 const (
-	// dayKeeps is the share of the earlier level's error that each day of an update leaves. It must not be large: the level is set on
-	// learned records, which score a little higher than the next day's, and whatever is kept of that error adds up from night to night.
-	dayKeeps = 1.0 / 3
+	// errorDecayPerDay is the daily factor in the exponential smoothing of the calibration error. It must not be large: the offset is fitted
+	// on learned records, which score a little higher than the next day's, and whatever is kept of that error adds up from night to night.
+	errorDecayPerDay = 1.0 / 3
 	// levelLabels is the number of records with the rarer label at which a day's rate is about as uncertain as its level. Such a
 	// day moves the offset half of the way.
 	levelLabels = 40
@@ -63,7 +63,7 @@ func outputsOf(r eval.Result) []eval.Result {
 // After returns the smoothing with what it keeps of the earlier model's errors. served are that model's scores on the new records.
 func (s Smoothing) After(served eval.Result) *Smoothing {
 	for _, r := range outputsOf(served) {
-		s.Kept = append(s.Kept, (r.MeanScore-r.MeanLabel)*kernel.Pow(dayKeeps, s.Days))
+		s.Kept = append(s.Kept, (r.MeanScore-r.MeanLabel)*kernel.Pow(errorDecayPerDay, s.Days))
 	}
 	return &s
 }

@@ -29,7 +29,7 @@ func TestUnsettledJobsDifferInWhatTheyWrite(t *testing.T) {
 	}
 }
 
-// A job that e942a15f has stored has no versions of the optimizers. Its file is still the same job, with the old update.
+// A job that release 0.4 has stored has no versions of the optimizers. Its file is still the same job, with the old update.
 func TestAJobThatHasBegunKeepsItsUpdate(t *testing.T) {
 	now := mustParse(t, "f", bare)
 	stored := now.without(rowOptimizer + autoVersion).without(denseOptimizer + autoVersion)

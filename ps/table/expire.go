@@ -7,11 +7,10 @@ import (
 	"github.com/fathom-train/fathom/shard"
 )
 
-// With ExpireSteps a row leaves that no step has reached for so long, and so does a value that
-// waits. Looking at all rows in every step would cost too much: an eighth of that time is one
-// round, in which the segments of the index have their turns. So a row leaves at a step that
-// follows from its key and the last step with its value alone, at most an eighth later. Common and
-// frozen rows stay.
+// A row is evicted after ExpireSteps steps without an update. So is the counter of an id that has no row yet.
+// Checking all rows in every step would cost too much, so the segments of the index take turns, in rounds of
+// an eighth of ExpireSteps. The step of an eviction thus depends only on the key and its last update, and is
+// at most one round late. Common and frozen rows stay.
 const rounds = 8
 
 // evictionsPerLife is how often a chain of updates calls EvictUnseen in the time after which rows leave (job.Calendar).

@@ -274,7 +274,7 @@ func (p *Predictions) compare() (reported checkpoint.Score, same, ok bool) {
 	return reported, same, ok && p.labelled
 }
 
-// sameValues compares the other metrics. Releases up to e942a15f have reported no NDCG within groups.
+// sameValues compares the other metrics. Releases up to 0.4 have reported no NDCG within groups.
 func sameValues(reported, found map[string]float64) bool {
 	if _, has := reported[eval.NDCG]; !has {
 		found = maps.Clone(found)

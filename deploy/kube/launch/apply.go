@@ -43,8 +43,8 @@ func (c *Cluster) Apply(ctx context.Context, p *Plan, report func(Change)) error
 	return nil
 }
 
-// replace deletes an object and makes it again. What others had set is theirs
-// again: it is made with it, and let go when they own it, too.
+// replace deletes an object and creates it again. Fields of other field managers are
+// copied to the new object, and their ownership is handed back.
 func (c *Cluster) replace(ctx context.Context, ch *Change, force bool) error {
 	if err := c.removeAndWait(ctx, ch.resource, ch.apply.GetName()); err != nil {
 		return err

@@ -12,7 +12,7 @@ type Metrics struct {
 	conditions, watched *prometheus.GaugeVec
 }
 
-// NewMetrics registers them.
+// NewMetrics creates the operator's metrics and registers them with r.
 func NewMetrics(r prometheus.Registerer) *Metrics {
 	m := &Metrics{
 		conditions: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_operator_job_condition",

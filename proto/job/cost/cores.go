@@ -28,16 +28,17 @@ func (l coreLaw) atDepth(depth int) coreLaw {
 	return l
 }
 
-// busy is how many of so many cores a process can occupy.
+// busy returns how many of the given cores a process can occupy.
 func (l coreLaw) busy(cores int) float64 { return min(max(1, float64(cores)), l.most) }
 
-// gain is how many times as fast as one core so many are.
+// gain returns the speed-up of the given number of cores over one core.
 func (l coreLaw) gain(cores int) float64 {
 	n := l.busy(cores)
 	return n / (1 + float64(l.serial*(n-1)))
 }
 
-// compute is the time in which a worker with so many cores and lanes does the CPU seconds of its products and of the rest.
+// compute returns the time that a worker with the given cores and lanes needs. products and rest are the CPU seconds of its
+// matrix products and of its other work.
 func (l coreLaw) compute(products, rest float64, cores int, lanes float64) float64 {
 	n := l.busy(cores)
 	return products/n + rest/l.gain(cores) + float64(l.byLane*rest*(1/min(n, lanes)-1/n))

@@ -57,7 +57,7 @@ type Step struct {
 	Bound string
 	// WorkerCPU and ServerCPU are the CPU seconds of the busiest worker and server.
 	WorkerCPU, ServerCPU float64
-	// WorkerGain and ServerGain are how many times as fast as one core their cores are, if a worker has enough lanes.
+	// WorkerGain and ServerGain are the speed-ups of a worker and of a server over one core, if the worker has enough lanes.
 	WorkerGain, ServerGain float64
 	// DiskBytes are written by the busiest server, and TrafficBytes are sent between all processes.
 	DiskBytes, TrafficBytes float64

@@ -293,7 +293,7 @@ func (m *Model) Revived(before *Model) string { return events.Revived(before.log
 // Continues reports whether the model is an update of another one, and so has all its events.
 func (m *Model) Continues(other *Model) bool { return m.log.from != "" && m.log.from == other.Hash }
 
-// LogEnd returns the time of the log's newest events, and whether its times are dates. For a model of e942a15f, it returns
+// LogEnd returns the time of the log's newest events, and whether its times are dates. For a model of release 0.4, it returns
 // an earlier time.
 func (m *Model) LogEnd() (end int64, clock bool) {
 	if span := m.log.about.Span; span != nil {

@@ -19,9 +19,10 @@ func NewRecover(a *app.App) *cobra.Command {
 		yes, force bool
 		timeout    time.Duration
 	)
-	cmd := operation("recover", "Continue a launched job from its checkpoints after most of etcd or of a shard was lost",
-		`Continue a launched job from its checkpoints after most members of etcd, or most
-replicas of a shard, were lost for good.
+	cmd := operation("recover", "Continue a launched job from its checkpoints after most of etcd was lost",
+		`Continue a launched job from its checkpoints after most members of etcd were lost
+for good. If only a shard has lost most of its replicas, replace their pods as
+fathom status says. The job then goes on from its newest checkpoint by itself.
 
 The volumes of etcd and of the servers are deleted, and all pods are made again,
 also those on nodes that do not respond. Make sure that these nodes are off. The

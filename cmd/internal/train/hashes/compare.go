@@ -70,7 +70,7 @@ type Step struct {
 func (h *History) At(step int64) (*Step, error) {
 	steps := h.wholeSteps()
 	if len(steps) == 0 {
-		return nil, errors.New("no step is known of all shards")
+		return nil, errors.New("no step has a recorded hash on every shard")
 	}
 	at := steps[len(steps)-1]
 	if step >= 0 {

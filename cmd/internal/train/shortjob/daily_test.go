@@ -7,7 +7,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 )
 
-// A follower is refused if its command gets another digest than the one that its model store has. This one is that of ea20514e.
+// A follower is refused if its command gets another digest than the one that its model store has. Release 0.8 has stored this digest.
 func TestACommandKeepsTheDigestThatReleasesHaveStored(t *testing.T) {
 	flags := &Flags{Given: true}
 	flags.Options.Label = "bought"

@@ -47,7 +47,7 @@ func leastOf(situation int, guest Weights) (least Weights) {
 	return least
 }
 
-// followed returns the weights of guests, times the share of some examples that are first-time choices. Habits do not follow what rises.
+// followed returns the weights of guests × (first-time choices among the examples / all examples). Habits do not follow what rises.
 func followed(guest Weights, examples []Example) Weights {
 	firstTimes := 0
 	for _, e := range examples {

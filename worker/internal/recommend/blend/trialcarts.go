@@ -15,7 +15,7 @@ const (
 	cartSizes = 6
 )
 
-// newestEvents returns the held-out events of the sample's users. It returns none for a folder of e942a15f, which cannot be replayed.
+// newestEvents returns the held-out events of the sample's users. It returns none for a folder of release 0.4, which cannot be replayed.
 func (t *Trial) newestEvents(ctx context.Context, c *events.Counts) (map[uint64][]events.Event, error) {
 	if c.Span == nil {
 		return nil, nil

@@ -13,7 +13,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// About is what the model of an event log knows about the log as a whole. It is empty for those of e942a15f.
+// About is what the model of an event log knows about the log as a whole. It is empty for the models of release 0.4.
 type About struct {
 	Span *Span `json:"span"`
 	// Removed has the ascending keys of the users who were listed in spec.data.events.forget, also by an earlier job.

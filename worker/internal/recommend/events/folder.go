@@ -32,7 +32,7 @@ type Folder struct {
 	Notices []string        `json:"notices,omitempty"`
 	// Steps has when each step of the held-out choices begins, except for the first.
 	Steps []int64 `json:"steps,omitempty"`
-	// Update is nil in the folders of e942a15f.
+	// Update is nil in the folders of release 0.4.
 	Update *Update `json:"update,omitempty"`
 }
 

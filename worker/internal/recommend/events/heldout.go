@@ -85,7 +85,7 @@ func (s Step) Query(i int) (q Query, err error) {
 	if q.Choice, err = s.file.At(entry); err != nil {
 		return q, err
 	}
-	if last := len(q.Choice) - 1; s.folder.Update == nil { // e942a15f wrote the history and its event as one entry
+	if last := len(q.Choice) - 1; s.folder.Update == nil { // release 0.4 wrote the history and its event as one entry
 		q.History, q.Choice = q.Choice[:last], q.Choice[last:]
 		return q, nil
 	}

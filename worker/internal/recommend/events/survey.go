@@ -229,7 +229,7 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	if err := names.Write(sum); err != nil {
 		return err
 	}
-	// A job that e942a15f or ea20514e has begun names its folder by the first parts of the digest.
+	// A job that one of the releases 0.4 to 0.8 has begun names its folder by the first parts of the digest.
 	first := fmt.Sprintf("%.16x", sum.Sum(nil))
 	fmt.Fprintln(sum, "fathom events 2", weightsOf(names.Actions, d.Events), removed)
 	next := fmt.Sprintf("%.16x", sum.Sum(nil))
