@@ -406,7 +406,7 @@ func TestRestoredModelIsCompared(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := await(t, ctl, again, inPhase(proto.Phase_PHASE_FAILED))
-		if !strings.Contains(got.GetError(), "has the state hash") {
+		if !strings.Contains(got.GetError(), "has the model hash") {
 			t.Errorf("error %q", got.GetError())
 		}
 	})

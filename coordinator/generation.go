@@ -226,7 +226,7 @@ func (r *run) checkOrigin(nodes map[string]*node) (ok bool) {
 		return true // its hash is that of another model
 	}
 	if got := modelHash(groups); got != from.Hash {
-		r.fail(false, "the model restored from %s has the state hash %s, the checkpoint says %s", from.Location, got, from.Hash)
+		r.fail(false, "the model restored from %s has the model hash %s, the checkpoint says %s", from.Location, got, from.Hash)
 		return false
 	}
 	return true

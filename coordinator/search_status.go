@@ -50,7 +50,7 @@ func (s *widthSearch) detail() string {
 	r, e := s.run, s.run.evaluation
 	switch {
 	case r.phase() == proto.Phase_PHASE_RESHAPING:
-		return "rebuilds the tables at the widths found"
+		return "rebuilds the tables at the dimensions found"
 	case e == nil:
 		return "continues with the search"
 	case r.phase() == proto.Phase_PHASE_SURVEYING:

@@ -51,7 +51,7 @@ throughput.`,
 	}
 	out.Add(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&o.Model, "model", "", app.ModelHelp+" (default an untrained DeepFM: 39 fields, width 16, layers 400, 400, 400)")
+	flags.StringVar(&o.Model, "model", "", app.ModelHelp+" (default an untrained DeepFM: 39 fields, 16 dimensions, layers 400, 400, 400)")
 	flags.IntVar(&o.Rows, "rows", 1_000_000, "embedding rows of the untrained model, divided evenly among its 39 fields")
 	flags.StringArrayVar(&o.Data, "data", nil, "file or URL with the records to send; may be given several times")
 	flags.StringVar(&o.Encoding, "encoding", "", "encoding of text files, such as windows-1252")

@@ -129,7 +129,7 @@ func newJobPropose(a *app.App) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&f.Publish, "publish", "", "model store of a continual training, which keeps the schema that was first inferred")
+	cmd.Flags().StringVar(&f.Publish, "publish", "", "model store of a follower, which keeps the schema that was first inferred")
 	o.Add(cmd)
 	return cmd
 }

@@ -323,7 +323,7 @@ func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f 
 			err = h.Write(filepath.Join(dir, hashes.File))
 		}
 		if err != nil {
-			a.Warnf("%s: the state hashes are not kept: %v", j.Metadata.Name, err)
+			a.Warnf("%s: the model hashes are not kept: %v", j.Metadata.Name, err)
 		}
 		return nil
 	})

@@ -119,12 +119,12 @@ func (b *builder) field(f Field, number uint64) ([]Part, error) {
 	dim := b.dim()
 	width := cmp.Or(f.Width, dim)
 	if width > dim {
-		return nil, fmt.Errorf("width: %d of field %s, the embedding of the model is %d wide", width, f.Name, dim)
+		return nil, fmt.Errorf("width: %d of field %s, the model's embeddings have %d dimensions", width, f.Name, dim)
 	}
 	switch f.Method {
 	case Rows:
 		if n := len(f.Dims); n > 0 && f.Dims[n-1] >= dim {
-			return nil, fmt.Errorf("dims: %d of field %s, the embedding of the model is %d wide", f.Dims[n-1], f.Name, dim)
+			return nil, fmt.Errorf("dims: %d of field %s, the model's embeddings have %d dimensions", f.Dims[n-1], f.Name, dim)
 		}
 		t := b.rows(f, width)
 		b.plan.Tables[t].OOV = f.OOV
@@ -157,7 +157,7 @@ func (b *builder) quotient(f Field, width int, number uint64) ([]Part, error) {
 	first, second := width, width
 	if f.Combine == Concat {
 		if width < 2 {
-			return nil, fmt.Errorf("combine: concat needs an embedding of width 2 or more, field %s has %d", f.Name, width)
+			return nil, fmt.Errorf("combine: concat needs an embedding of 2 or more dimensions, field %s has %d", f.Name, width)
 		}
 		first = (width + 1) / 2
 		second, at = width-first, first
@@ -183,7 +183,7 @@ func (b *builder) chunks(f Field, dim int, number uint64) ([]Part, error) {
 	w := b.spec.ChunkWidth
 	n := cmp.Or(f.Chunks, dim/w)
 	if n < 1 || n*w > dim {
-		return nil, fmt.Errorf("chunks: %d chunks of width %d of field %s do not fit the embedding of width %d", n, w, f.Name, dim)
+		return nil, fmt.Errorf("chunks: %d chunks of width %d of field %s do not fit the embedding of %d dimensions", n, w, f.Name, dim)
 	}
 	var parts []Part
 	for j := range n {

@@ -36,7 +36,7 @@ func (b *builder) withHead(f FieldName, parts []Part) ([]Part, error) {
 	}
 	width, name := cmp.Or(h.Width, dim), "head"
 	if width > dim || dim == 0 {
-		return nil, fmt.Errorf("head: %d wide for field %s, the embedding of the model is %d wide", width, f.Name, dim)
+		return nil, fmt.Errorf("head: %d dimensions for field %s, the model's embeddings have %d", width, f.Name, dim)
 	}
 	if b.spec.Tables == PerField {
 		name = f.Name + ".head"

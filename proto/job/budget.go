@@ -211,7 +211,7 @@ func (f *From) SearchDue(rows, steps uint64) string {
 	if f.SearchRows == 0 || f.SearchSteps == 0 || rows < dueRows*f.SearchRows && steps < dueSteps*f.SearchSteps {
 		return ""
 	}
-	return fmt.Sprintf("a new search is due, because the model has %.1f times the rows and %.1f times the training that its widths were chosen for: "+
+	return fmt.Sprintf("a new search is due, because the model has %.1f times the rows and %.1f times the training that its dimensions were chosen for: "+
 		"train on recent data with --budget or spec.search, and without --from", float64(rows)/float64(f.SearchRows), float64(steps)/float64(f.SearchSteps))
 }
 

@@ -73,7 +73,7 @@ func (c *checker) from(j *Job) {
 		return
 	}
 	if f.StateHash != "" && !stateHash.MatchString(f.StateHash) {
-		c.fault("spec.from.state_hash", "%q is not a state hash: 32 hex digits, as fathom hash prints them", short(f.StateHash))
+		c.fault("spec.from.state_hash", "%q is not a model hash: 32 hex digits, as fathom hash prints them", short(f.StateHash))
 	}
 	if len(j.Spec.Train.Seeds) > 0 {
 		c.fault("spec.from", "continues from one model, and spec.train.seeds trains several: leave one of them out")
@@ -251,7 +251,7 @@ func (j *Job) keepWidths(before *Job) error {
 	}
 	if j.Spec.Search == nil && len(e.Fields) > 0 || len(found.Fields) == 0 {
 		if j.Spec.Search != nil {
-			return errors.New("spec.search: the model to continue from has no widths of a search; search without spec.from, or leave spec.search out")
+			return errors.New("spec.search: the model to continue from has no dimensions from a search; search without spec.from, or leave spec.search out")
 		}
 		return nil
 	}

@@ -33,7 +33,7 @@ func (c *checker) search(j *Job) {
 	dim := j.Spec.Model.EmbeddingDim
 	if m, err := j.Network(); err == nil {
 		if !embeds(m, dim) {
-			c.fault(path, "model %s does not have one embedding of embedding_dim per field, so its widths cannot be searched", j.Spec.Model.Name)
+			c.fault(path, "model %s does not have one embedding of embedding_dim per field, so its dimensions cannot be searched", j.Spec.Model.Name)
 		}
 	}
 	for i, w := range s.Widths {
@@ -54,7 +54,7 @@ func (c *checker) search(j *Job) {
 	}
 	c.precisions(j)
 	if s.Gates != nil && len(s.Rows) > 0 {
-		c.fault(path+".rows", "strategy %s learns widths only: remove it, or choose another strategy", s.Strategy)
+		c.fault(path+".rows", "strategy %s learns dimensions only: remove it, or choose another strategy", s.Strategy)
 	}
 	if s.FullWidth < s.FullWidthLast {
 		c.fault(path+".full_width_last", "%v is above full_width: the schedule goes from wide to narrow", s.FullWidthLast)

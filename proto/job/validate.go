@@ -226,7 +226,7 @@ func (c *checker) synthetic(d *Data) {
 
 func (c *checker) train(t *Train) {
 	if t.Lanes > t.BatchSize {
-		c.fault("spec.train.lanes", "%d lanes cannot share a batch of %d samples", t.Lanes, t.BatchSize)
+		c.fault("spec.train.lanes", "%d lanes cannot share a batch of %d records", t.Lanes, t.BatchSize)
 	}
 	if t.Mode == ModeAsync {
 		if t.PipelineDepth != nil {

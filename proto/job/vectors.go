@@ -133,7 +133,7 @@ func (c *checker) vectors(j *Job) {
 		case method != embedding.Rows:
 			c.fault(path, "field %s has method %s, by which values share rows: vectors need method rows", f.Name, method)
 		case j.Spec.Search != nil:
-			c.fault(path, "a search chooses how wide fields are, and vectors have their width: leave one of them out")
+			c.fault(path, "a search chooses the dimension of each field, but vectors have a fixed one: leave one of them out")
 		case v.Frozen && j.Spec.Train.NoiseScale > 0:
 			c.fault(path+".frozen", "has no noise that spec.train.noise_scale could measure: leave one of them out")
 		}

@@ -41,7 +41,7 @@ func (e *NumericalError) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "step %d lane %d: %s is %v", e.Step, e.Lane, e.What, e.Value)
 	if e.Samples > 0 {
-		fmt.Fprintf(&b, ", because of %d of %d samples", e.Samples, e.Of)
+		fmt.Fprintf(&b, ", because of %d of %d records", e.Samples, e.Of)
 	}
 	if e.Field != "" {
 		fmt.Fprintf(&b, ", first in field %q (value %g)", e.Field, e.FieldValue)

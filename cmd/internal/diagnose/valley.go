@@ -149,7 +149,7 @@ func (m *Model) sameShape(o *Model) error {
 	}
 	a, b := m.Artifact.Manifest, o.Artifact.Manifest
 	if !slices.EqualFunc(a.Tables, b.Tables, same) {
-		return fmt.Errorf("%w: their tables differ in name or width; train both with one spec.model and spec.embedding", ErrOther)
+		return fmt.Errorf("%w: their tables differ in name or dimension; train both with one spec.model and spec.embedding", ErrOther)
 	}
 	if !slices.EqualFunc(a.Tensors, b.Tensors, func(c, d artifact.Tensor) bool { return c.Name == d.Name && slices.Equal(c.Shape, d.Shape) }) {
 		return fmt.Errorf("%w: the layers of their networks differ; train both with one spec.model", ErrOther)

@@ -94,7 +94,7 @@ func (u *Use) Write(w io.Writer) {
 		first, metric = "field", report.MetricTitle(u.Score.Metric())
 		fmt.Fprintf(w, "%s: %s, on %s\n\n", text.Line(u.Job), report.Measured(u.Score.Result).Title(), of(u.Records, u.Total))
 	}
-	rows := [][]string{{first, "dimensions", "used", "effective rank", metric + " when shuffled"}}
+	rows := [][]string{{first, "dimension", "used", "effective rank", metric + " when shuffled"}}
 	for _, f := range u.Fields {
 		name := show.Clip(text.Line(f.Name), 30)
 		row := []string{name, "-", "-", "-", "-"}

@@ -110,7 +110,7 @@ func TestCorrections(t *testing.T) {
 	}{
 		"back one":             {week, back(3), "trained a; trained b; trained c d; aside e"},
 		"back two while busy":  {busy, back(2), "trained a; trained b; aside c d; aside e; aside"},
-		"back to none":         {week, back(9), "the chain has no model 000009"},
+		"back to none":         {week, back(9), "the follower has no model 000009"},
 		"back too far":         {gone, back(1), "model 000001 is not kept any more"},
 		"leave out what's new": {week, leave("f"), "trained a; trained b; trained c d; trained e; aside f"},
 		"leave out a bad day":  {busy, leave("c"), "trained a; trained b; aside; aside; aside; aside c"},

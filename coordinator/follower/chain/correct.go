@@ -15,7 +15,7 @@ func (c Chain) BackTo(number uint64) ([]Link, error) {
 	i, ok := c.find(number)
 	switch {
 	case !ok || c[i].State != Trained:
-		return nil, fmt.Errorf("the chain has no model %s", name(number))
+		return nil, fmt.Errorf("the follower has no model %s", name(number))
 	case c[i].Checkpoint == "":
 		return nil, fmt.Errorf("model %s is not kept any more", name(number))
 	}
@@ -25,7 +25,7 @@ func (c Chain) BackTo(number uint64) ([]Link, error) {
 		case Training:
 			changed = append(changed, l.released())
 		case Trained:
-			l.setAside(RolledBack, "model "+l.Name()+" was given up")
+			l.setAside(RolledBack, "model "+l.Name()+" was withdrawn")
 			changed = append(changed, l)
 		}
 	}

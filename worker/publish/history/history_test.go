@@ -205,7 +205,7 @@ func TestOutcomesFollowCorrections(t *testing.T) {
 	w.must(os.Mkdir(filepath.Join(w.models, artifact.WithdrawnDir), 0o700))
 	w.must(os.WriteFile(filepath.Join(w.models, artifact.WithdrawnDir, "000005"), []byte("000001\n"), 0o600))
 	w.point("000001")
-	rolledBack := []string{"01.csv 0.80 published 000001", "02.csv 0.80 left_out", "03.csv 0.78 rolled_back model 000005 was given up"}
+	rolledBack := []string{"01.csv 0.80 published 000001", "02.csv 0.80 left_out", "03.csv 0.78 rolled_back model 000005 was withdrawn"}
 	w.want(rolledBack...)
 	w.change(w.links.BackTo(1))
 	w.want(rolledBack...)

@@ -69,7 +69,7 @@ func setOutcomes(days []report.Day, links chain.Chain, newest uint64, withdrawn 
 		case state == chain.Learned:
 			d.Model = l.Name()
 		case state == chain.RolledBack:
-			d.Why = "model " + l.Name() + " was given up"
+			d.Why = "model " + l.Name() + " was withdrawn"
 		case !state.In(chain.New, chain.Released, chain.LeftOut):
 			d.Why = cmp.Or(at.file.HeldBack, l.Why)
 		}

@@ -51,7 +51,7 @@ func (f *JobFlags) Add(cmd *cobra.Command, from, publish string) {
 	AddSets(cmd, &f.Sets)
 	addBudgets(cmd)
 	cmd.Flags().StringVar(&f.From, "from", "", from)
-	cmd.Flags().BoolVar(&f.Follow, "follow", false, "train continuously: train once on every new file that matches spec.data.train, and publish a model after each (see fathom follow)")
+	cmd.Flags().BoolVar(&f.Follow, "follow", false, "continual training: train once on every new file that matches spec.data.train, and publish a model after each (see fathom follow)")
 	f.AddModels(cmd, publish)
 }
 

@@ -45,7 +45,7 @@ func newCheckpointCreate(a *app.App) *cobra.Command {
 		if o == app.OutputJSON {
 			return app.WriteJSON(a.Out, e)
 		}
-		fmt.Fprintf(a.Out, "step %d: %s, %s, state hash %s\n", e.Step, e.Location, show.Bytes(e.Bytes), e.StateHash)
+		fmt.Fprintf(a.Out, "step %d: %s, %s, model hash %s\n", e.Step, e.Location, show.Bytes(e.Bytes), e.StateHash)
 		return nil
 	})
 }
@@ -79,7 +79,7 @@ func newCheckpointList(a *app.App) *cobra.Command {
 					return err
 				}
 				found := []report.Checkpoint{}
-				rows := [][]string{{"checkpoint", "step", "epoch", "made", "size", "shards", "state hash"}}
+				rows := [][]string{{"checkpoint", "step", "epoch", "made", "size", "shards", "model hash"}}
 				for _, e := range all {
 					d := describeCheckpoint(location, e)
 					found = append(found, d)
@@ -112,7 +112,7 @@ func newCheckpointList(a *app.App) *cobra.Command {
 func newCheckpointVerify(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify LOCATION",
-		Short: "Read a whole checkpoint and check every checksum and the state hash",
+		Short: "Read a whole checkpoint and check every checksum and the model hash",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
@@ -120,7 +120,7 @@ func newCheckpointVerify(a *app.App) *cobra.Command {
 				if err := trained.VerifyCheckpoint(ctx, location, b, m); err != nil {
 					return err
 				}
-				fmt.Fprintf(a.Out, "%s is sound: step %d, %d shards, %d rows, %s, state hash %s\n", location, m.Step, len(m.Files), m.Rows(), show.Bytes(m.Bytes()), m.StateHash)
+				fmt.Fprintf(a.Out, "%s is sound: step %d, %d shards, %d rows, %s, model hash %s\n", location, m.Step, len(m.Files), m.Rows(), show.Bytes(m.Bytes()), m.StateHash)
 				return nil
 			})
 		},

@@ -23,8 +23,8 @@ func NewHash(a *app.App) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "hash",
-		Short: "Print the state hash of a model after a step",
-		Long: `Print the state hash of a model after a step, for the whole model and for each table.
+		Short: "Print the model hash after a step",
+		Long: `Print the model hash after a step, for the whole model and for each table.
 
 Two models with the same hash are bit-identical, whatever clusters trained them. The
 servers keep the hash of every step until the next job begins. A local run saves the

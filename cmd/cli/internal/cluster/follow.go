@@ -70,7 +70,7 @@ cluster either: the follower carries them out when it runs next.`
 	cmd.AddCommand(
 		correctionCommand(a, "leave-out FILE...", "Exclude a file: roll back to the model before it, and retrain the later files", cobra.MinimumNArgs(1),
 			func(args []string) *proto.FollowRequest { return &proto.FollowRequest{LeaveOut: args} }),
-		correctionCommand(a, "retry [FILE...]", "Train on files that were set aside (quarantined); naming a file also overrules the publishing gate", cobra.ArbitraryArgs,
+		correctionCommand(a, "retry [FILE...]", "Train on files that were set aside; naming a file also overrules the publishing gate", cobra.ArbitraryArgs,
 			func(args []string) *proto.FollowRequest {
 				if len(args) == 0 {
 					args = []string{"*"}
@@ -225,7 +225,7 @@ func printFollower(a *app.App, o app.Output, f *proto.Follower, workdir string) 
 		case "training":
 			fmt.Fprintf(out, "trains on: %s (fathom watch %s)\n", filesOf(l), l.GetJob())
 		case follow.Again, follow.Aside:
-			fmt.Fprintf(out, "%s: %s: %s\n", map[string]string{follow.Again: "is tried again", follow.Aside: "set aside"}[l.GetState()], filesOf(l), text.Line(l.GetWhy()))
+			fmt.Fprintf(out, "%s: %s: %s\n", follow.Heading(l), filesOf(l), text.Line(l.GetWhy()))
 		}
 		for _, file := range l.GetFiles() {
 			if why := file.GetHeldBack(); why != "" {
@@ -237,7 +237,7 @@ func printFollower(a *app.App, o app.Output, f *proto.Follower, workdir string) 
 		fmt.Fprintf(out, "waits: %s\n", text.Line(gate.Name(w.GetName())))
 	}
 	if f.GetAside() > 0 {
-		fmt.Fprintln(out, "A file that was set aside (quarantined) is tried again when it changes, or by: "+follow.RetryCommand(workdir, "FILE"))
+		fmt.Fprintln(out, "A file that was set aside is tried again when it changes, or by: "+follow.RetryCommand(workdir, "FILE"))
 	}
 	return nil
 }

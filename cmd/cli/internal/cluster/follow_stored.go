@@ -21,7 +21,7 @@ import (
 // correctionCommand is followCommand for a request that can also wait in the model store.
 func correctionCommand(a *app.App, use, short string, args cobra.PositionalArgs, request func([]string) *proto.FollowRequest) *cobra.Command {
 	cmd := followCommand(a, use, short, args, func(_ *proto.Follower, args []string) (*proto.FollowRequest, error) { return request(args), nil })
-	workdir := cmd.Flags().String("workdir", "", "working directory or model store of the continual training, which then need not be running")
+	workdir := cmd.Flags().String("workdir", "", "working directory or model store of the follower, which then need not be running")
 	cmd.MarkFlagsMutuallyExclusive("workdir", "coordinator")
 	askCluster := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -21,14 +21,14 @@ func NewSearch(a *app.App) *cobra.Command {
 	explain := &cobra.Command{
 		Use:   "explain RESULT.json",
 		Short: "Explain the embedding dimension that a search chose for each field",
-		Long: `Explain the embedding dimension (width) that a search chose for each field.
+		Long: `Explain the embedding dimension that a search chose for each field.
 
 RESULT.json is the file that fathom run wrote, its working directory, or the URL that
 fathom launch published to. After --budget, the output has the frontier and every
 field with its dimension, also the removed ones (docs/budgets.md). -o json has these
 fields after any search. After spec.search, the text shows for each field:
 
-  - the chosen width, share of rows and precision;
+  - the chosen dimension, share of rows and precision;
   - its effective rank in the supernet, which estimates how many dimensions the
     embeddings really use (the exponential of the entropy of their spectrum);
   - what the model would lose with the next smaller choice, and gain with the
@@ -38,7 +38,7 @@ The tables show how validation AUC and log loss change when a single field is
 reduced, for the reductions that the search evaluated. Row level 1 is the smallest
 share of rows that it tried.
 
-For generated data, the output also compares the chosen widths with the true
+For generated data, the output also compares the chosen dimensions with the true
 ("planted") ones. For the experimental strategy ihas, it lists the size of each
 cluster of records and the dimensions that the cluster uses.`,
 		Args: cobra.ExactArgs(1),

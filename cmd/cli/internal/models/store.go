@@ -63,7 +63,7 @@ func newStorePublish(a *app.App) *cobra.Command {
 	cmd := storeCommand(a, "publish STORE RUN", cobra.ExactArgs(2), "Publish the model of a finished run, through the publishing gate",
 		`RUN is the working directory of fathom run, whose data must still be in place. The gate
 compares the model with the store's current one. If it fails, nothing is published, and
-the exit status is 65. Publishing a model twice changes nothing.`, nil)
+the exit code is 65. Publishing a model twice changes nothing.`, nil)
 	list := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := errors.Join(f.Check(cmd), a.BeginComputing()); err != nil {

@@ -1,4 +1,4 @@
-// Package follow tells users what continuous training has done, in events and in one line for each day.
+// Package follow tells users what a follower has done, in events and in one line for each day.
 package follow
 
 import (
@@ -302,7 +302,18 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 	return all
 }
 
-// standingOf returns that of a link's first file.
+// Heading names the state of a link in the state Again or Aside. Unusual files need nobody, so they do not count as set aside.
+func Heading(l *proto.FollowLink) string {
+	switch {
+	case l.GetState() == Again:
+		return "is tried again"
+	case standingOf(l) == unusual || standingOf(l) == unfinished:
+		return "unusual"
+	}
+	return "set aside"
+}
+
+// standingOf returns the standing of a link's first file.
 func standingOf(l *proto.FollowLink) string {
 	if len(l.GetFiles()) == 0 {
 		return ""

@@ -72,3 +72,19 @@ func TestNoticesOfAJobAreToldOnce(t *testing.T) {
 		t.Errorf("the events are told as\n%s\n%s", taken, model)
 	}
 }
+
+// The list of fathom follow calls those files set aside that its first line counts as such.
+func TestUnusualFilesAreNotCalledSetAside(t *testing.T) {
+	for _, c := range []struct{ state, standing, want string }{
+		{Aside, "held_back", "set aside"},
+		{Aside, "failed", "set aside"},
+		{Aside, unusual, "unusual"},
+		{Aside, unfinished, "unusual"},
+		{Again, "in_job", "is tried again"},
+	} {
+		l := &proto.FollowLink{State: c.state, Files: []*proto.FollowedFile{{Standing: c.standing}}}
+		if got := Heading(l); got != c.want {
+			t.Errorf("a file that is %s is listed as %q, want %q", c.standing, got, c.want)
+		}
+	}
+}

@@ -1,4 +1,4 @@
-// Package hashes has the state hash of every step of a run: asked of the servers, kept with the
+// Package hashes has the model hash of every step of a run: asked of the servers, kept with the
 // run, and compared with those of another run.
 package hashes
 
@@ -27,7 +27,7 @@ import (
 	"github.com/fathom-train/fathom/ps/fsm"
 )
 
-// File holds, in the working directory of a run, the state hash of every
+// File holds, in the working directory of a run, the model hash of every
 // step of every shard, by table.
 const File = "hashes.tsv.gz"
 
@@ -40,7 +40,7 @@ type part struct {
 	table string
 }
 
-// History is the state hashes of a run.
+// History is the model hashes of a run.
 type History struct {
 	job    string
 	ranges map[uint32]string // keys of each shard
@@ -139,7 +139,7 @@ func (h *History) ask(ctx context.Context, m *proto.Member, self *identity.Sourc
 func (h *History) Write(path string) (err error) {
 	f, err := os.Create(path)
 	if err != nil {
-		return fmt.Errorf("write state hashes: %w", err)
+		return fmt.Errorf("write model hashes: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	z := gzip.NewWriter(f)
@@ -211,7 +211,7 @@ func parse(r io.Reader) (h *History, line int, err error) {
 		p.table = f[2]
 		hash, err := hex.DecodeString(f[3])
 		if err != nil || len(hash) != 16 {
-			return nil, line, fmt.Errorf("%q is not a state hash", f[3])
+			return nil, line, fmt.Errorf("%q is not a model hash", f[3])
 		}
 		if h.steps[step] == nil {
 			h.steps[step] = map[part][16]byte{}

@@ -86,7 +86,7 @@ func (r *Reader) read(in io.ReaderAt, b int, lo, hi int64) ([]arrow.Array, error
 func (r *Reader) column(n *node, lo, hi int64) (_ arrow.Array, err error) {
 	defer func() {
 		if p := recover(); p != nil { // the library does not check offsets and indices
-			err = fmt.Errorf("it is corrupt: %v", p)
+			err = fmt.Errorf("it is damaged: %v", p)
 		}
 	}()
 	data, err := r.load(r.body, n, lo, hi)

@@ -82,7 +82,7 @@ func (r *Reader) read(in io.ReaderAt, spans []Span) ([]arrow.Array, error) {
 		c := &r.columns[i]
 		defer func() {
 			if p := recover(); p != nil { // the caller cannot catch that of another goroutine
-				err = fmt.Errorf("it is corrupt: %v", p)
+				err = fmt.Errorf("it is damaged: %v", p)
 			}
 			if err != nil {
 				err = fmt.Errorf("row group %d, column %q: %w", c.leaves[0].groupAt(group), c.Name, err)

@@ -125,7 +125,7 @@ func (f *File) Bad(format string, args ...any) *fault.InputError {
 // not take the worker down.
 func (f *File) guard(err *error) {
 	if p := recover(); p != nil {
-		*err = f.Bad("the file is corrupt: %v", p)
+		*err = f.Bad("the file is damaged: %v", p)
 	}
 }
 
