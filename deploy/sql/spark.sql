@@ -1,5 +1,5 @@
 -- Training records with histories, from a table events(user_id, item, time). The time is in seconds.
--- docs/event-logs.md explains each step.
+-- docs/histories.md explains each step.
 
 CREATE TEMPORARY VIEW items AS
 SELECT item, min(time) AS first_time, row_number() OVER (ORDER BY item) - 1 AS number

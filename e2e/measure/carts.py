@@ -1,4 +1,4 @@
-"""The table of docs/event-logs.md on carts: how often a list has another item of a later basket."""
+"""The table of docs/benchmarks.md on carts: how often a list has another item of a later basket."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""Replays real logs against fathom serve --events, whose labels arrive late, and prints the figures of docs/guides/feedback.md.
+"""Replays real logs against fathom serve --events, whose labels arrive late, and prints the figures of docs/benchmarks.md.
 
     feedback.py --fathom bin/fathom --data DIR gain harm cost
     feedback.py --fathom bin/fathom --data DIR --valkey PROGRAM nights

@@ -403,8 +403,8 @@ def summary(name: str, lives: list[Life]) -> Result:
         "AUC minus fresh": float(np.mean(gaps)),
         "AUC minus fresh, worst seed": min(gaps),
         "AUC minus a new follower's": float(np.mean([gap for one in lives for gap in one.gaps_to_new.values()])),
-        "days to the new level, worst seed": max(one.days_to_level() for one in lives),
-        "worst level after that, %": 100 * max(one.later_level() for one in lives),
+        "days until calibrated, worst seed": max(one.days_to_level() for one in lives),
+        "mean prediction then off by at most, %": 100 * max(one.later_level() for one in lives),
         "CPU time / daily fresh training": float(np.mean([one.cost() for one in lives])),
     }
 

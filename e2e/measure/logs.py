@@ -1,4 +1,4 @@
-"""The table of docs/event-logs.md: the unedited job trains on nine tenths of a public log, and is asked for the events of the rest."""
+"""The table of event logs: the unedited job trains on nine tenths of a public log, and is asked for the events of the rest."""
 
 import json
 from collections.abc import Callable, Iterator

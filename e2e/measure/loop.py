@@ -1,4 +1,4 @@
-"""Two tables of docs/shop.md: lists on a site whose items live for hours, and what the age of a loop costs."""
+"""Two tables of docs/benchmarks.md: lists on a site whose items live for hours, and what the age of a loop costs."""
 
 import json
 import subprocess

@@ -46,8 +46,9 @@ class Work:
 
 
 WORKS = {
+    # The export is too short for an estimate, so it has no row.
     "million": Work(
-        "a million records", "million", ("init train.csv --out new.yaml", "run new.yaml"), ("init", "first pass", *PHASES.values())
+        "a million records", "million", ("init train.csv --out new.yaml", "run new.yaml"), ("init", "first pass", "steps", "validations")
     ),
     "criteo": Work("Criteo's shape", "criteo", ("run job.yaml --set " + " --set ".join(LARGE.split()),), ("steps",)),
     "predict": Work("`fathom predict`", "million", ("predict --model model --data train.csv --out scores.csv",)),

@@ -20,12 +20,7 @@ from shell import Shell
 from suite import ALL, BINARY, GROUPS, ROOT, Places
 
 RESULTS, FIGURE_RESULTS = ROOT / "e2e/measure/results.jsonl", ROOT / "e2e/measure/figures.jsonl"
-PAGES = [
-    ROOT / "README.md",
-    ROOT / "e2e/measure/README.md",
-    *(ROOT / f"docs/{page}.md" for page in ("benchmarks", "scaling", "event-logs", "shop", "ranking", "features", "new-items")),
-    ROOT / "docs/incremental-training.md",
-]
+PAGES = [ROOT / "README.md", ROOT / "e2e/measure/README.md", ROOT / "docs/benchmarks.md"]
 CHART = ROOT / "docs/images/auc-over-cpu-time.svg"
 SCREEN = ROOT / "docs/images/screen.svg"
 MONTH = ROOT / "docs/images/month-of-updates.svg"

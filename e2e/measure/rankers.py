@@ -1,4 +1,4 @@
-"""A table of docs/shop.md: its loop of serving, logging, joining the clicks and training a ranker, on public logs."""
+"""The table of rankers: the loop of docs/shop.md serves, logs, joins the clicks and trains a ranker on public logs."""
 
 from collections.abc import Iterator
 from typing import Any

@@ -1,4 +1,4 @@
-"""The table of docs/ranking.md: the job of init --group orders the records of later groups, beside boosted trees with ranking losses."""
+"""The table of ranking: the job of init --group orders the records of later groups, beside boosted trees with ranking losses."""
 
 import json
 from collections.abc import Callable, Iterator

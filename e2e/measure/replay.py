@@ -183,9 +183,9 @@ class Replay:
         return {
             "log": self.log.name,
             "nights": len(self.statuses),
-            "nights with a status other than 0": sum(map(bool, self.statuses)),
-            "level off by, %": 100 * root_mean_square(self.levels),
-            "LightGBM's level off by, %": 100 * root_mean_square(self.levels_of_trees),
+            "nights with an exit code other than 0": sum(map(bool, self.statuses)),
+            "mean prediction off by, %": 100 * root_mean_square(self.levels),
+            "LightGBM's off by, %": 100 * root_mean_square(self.levels_of_trees),
             "AUC minus fresh": float(np.mean(self.gaps)) if self.gaps else "",
         }
 

@@ -1,4 +1,4 @@
-"""The table of docs/shop.md: what filters, events and a large catalog cost a server."""
+"""A table of docs/benchmarks.md: what filters, events and a large catalog cost a server."""
 
 import socket
 import subprocess

@@ -175,7 +175,7 @@ def _headline(results: list[Result], figures: list[Result]) -> str:
         ],
         [
             f"[Speed-up on {whole['workers']} workers and {whole['servers']} servers](docs/benchmarks.md#a-million-records)",
-            "Whole job of a million records, by the clock",
+            "Whole job of a million records, on one host with a quarter of a core for each process",
             f"{whole['speed-up']:.1f} times",
         ],
     ]

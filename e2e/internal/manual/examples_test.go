@@ -29,7 +29,6 @@ var notRun = map[string]string{
 	"README.md":        "it is the index",
 	"operator.md":      "e2e/kubernetes runs the operator on a cluster",
 	"upgrading.md":     "e2e/kubernetes upgrades a cluster",
-	"event-logs.md":    "e2e/internal/interop runs its SQL in DuckDB",
 	"new-items.md":     "e2e/internal/interop runs its SQL in DuckDB",
 	"shop.md":          "e2e/serving tests its requests, and deploy/python/tests its SQL",
 	"python.md":        "deploy/python/tests runs its examples",

@@ -44,7 +44,6 @@ func TestTheLaterExamplesOfTheGuidesRun(t *testing.T) {
 		"await test -e clicks-run/models/000001/result.json", "cp next.csv clicks/2026-12-18.csv",
 		"await test -e clicks-run/models/000002/result.json", "cp -R clicks-run/models models",
 		g.example("leave-out"), "stop")
-	run(t, dir, g.example("--from day1"))
 
 	g.page = "serving.md"
 	const ready = "curl localhost:8080/v2/health/ready"
