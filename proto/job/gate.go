@@ -93,7 +93,7 @@ var gateRules = func() map[string]rule {
 		return means(doc).in(0, most).byDefault("`" + number(def) + "`")
 	}
 	return map[string]rule{
-		"spec.gate":         means("The thresholds of the [publishing gate](publishing-gate.md), which checks new files and models in incremental training. These settings do not affect the trained model. A threshold of 0 stands for its default.").byDefault("on, with the defaults below"),
+		"spec.gate":         means("The thresholds of the [publishing gate](publishing-gate.md), which checks new files and models in updates. These settings do not affect the trained model. A threshold of 0 stands for its default.").byDefault("on, with the defaults below"),
 		"spec.gate.enabled": means("Set it to `false` to turn the gate off.").byDefault("`true`"),
 		"spec.gate.skip":    means("Checks to turn off: any of `records`, `label_rate`, `duplicates`, `missing`, `unknown`, `cardinality`, `file_auc`, `model_auc`, `model_log_loss`, `times` and `lists`.").byDefault("none"),
 

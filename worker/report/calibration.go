@@ -118,7 +118,7 @@ func (c *Calibrated) segmentRows() [][]string {
 	if len(c.Segments) == 0 {
 		return nil
 	}
-	rows := [][]string{{"segment", "samples", "mean prediction", "mean label", "off by more than chance"}}
+	rows := [][]string{{"segment", "records", "mean prediction", "mean label", "off by more than chance"}}
 	for _, s := range c.Segments {
 		verdict := "no"
 		if s.off() {
@@ -143,7 +143,7 @@ func SegmentLines(all []Segment) (lines []string) {
 func (c *Calibrated) diagram() *plot {
 	model, ideal := series{Name: "model", Class: lineClass(0), Line: true}, series{Name: "perfect calibration", Class: lineClass(1) + " dash", Line: true}
 	for _, g := range c.Reliability {
-		title := fmt.Sprintf("%s samples: mean prediction %.4f, mean label %.4f", show.Grouped(g.Samples), g.MeanPrediction, g.MeanLabel)
+		title := fmt.Sprintf("%s records: mean prediction %.4f, mean label %.4f", show.Grouped(g.Samples), g.MeanPrediction, g.MeanLabel)
 		model.Points = append(model.Points, point{X: g.MeanPrediction, Y: g.MeanLabel, Title: title})
 	}
 	top := c.Reliability[len(c.Reliability)-1].MeanPrediction

@@ -103,7 +103,7 @@ func (d Day) Figures() string {
 		words = append(words, fmt.Sprintf("%s %s %s", who, MetricTitle(metric), d.Cell(metric)))
 	}
 	if d.Calibration > 0 {
-		words = append(words, fmt.Sprintf("level %.2f", d.Calibration))
+		words = append(words, fmt.Sprintf("calibration ratio %.2f", d.Calibration))
 	}
 	if len(d.Unusual) > 0 {
 		return fmt.Sprintf("%s (%s)", strings.Join(words, ", "), strings.Join(d.Unusual, ", "))
@@ -113,8 +113,11 @@ func (d Day) Figures() string {
 
 // outcome is the Outcome for people.
 func (d Day) outcome() string {
-	if d.Outcome == DayPublished {
+	switch d.Outcome {
+	case DayPublished:
 		return "model " + d.Model
+	case DaySetAside: // for people, days that are held back or left out are set aside too
+		return "failed"
 	}
 	return strings.ReplaceAll(string(d.Outcome), "_", " ")
 }
@@ -168,7 +171,7 @@ func (d Day) meanLabel() *float64 {
 // dayRows is a table of the newest days, with a head.
 func dayRows(days []Day) [][]string {
 	metric := mainMetric(days)
-	rows := [][]string{{"day", "records", "label rate", metric, "log loss", "level", "outcome", ""}}
+	rows := [][]string{{"day", "records", "label rate", metric, "log loss", "calibration", "outcome", ""}}
 	if slices.ContainsFunc(days, func(d Day) bool { return d.meanLabel() != nil }) {
 		rows[0][2], rows[0][4] = "mean label", "loss"
 	}
@@ -203,7 +206,7 @@ func dayLegend(days []Day) string {
 	if slices.ContainsFunc(days, func(d Day) bool { return d.OfFullModel }) {
 		model = "full model, which the budget shrinks for serving"
 	}
-	return "The scores are those of the " + model + ", before it was trained on the day. The level is its calibration ratio, the mean prediction over the label rate."
+	return "The scores are those of the " + model + ", before it was trained on the day. The calibration ratio is its mean prediction over the label rate."
 }
 
 // DayLines is the table of the newest days, with one line for each. It is empty without any.
@@ -226,6 +229,7 @@ func NarrowDayLines(days []Day) (lines []string) {
 	for i, row := range rows {
 		rows[i] = row[:len(row)-1]
 	}
+	rows[0][5] = "ratio" // "calibration" would make the table too wide
 	table := show.Columns("lrrrrrl", rows)
 	lines = append(lines, table[0])
 	noted := map[string]bool{}

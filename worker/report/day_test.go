@@ -16,10 +16,11 @@ func TestDaysInATableAndOnAPage(t *testing.T) {
 		return Day{Part: part, LabelRate: new(0.2), Split: "train", Outcome: outcome, Model: "000002"}
 	}
 	days := []Day{{Name: "history.csv", Outcome: DayPublished, Model: "000001"}, day("monday.csv", 0.8, DayPublished), day("<tuesday>.csv", 0.5, DayHeldBack)}
+	days = append(days, day("wednesday.csv", 0.7, DaySetAside))
 	days[1].Note = "accepted as a lasting change"
 	days[2].Why = "its labels are scrambled"
 	table := strings.Join(strings.Fields(strings.Join(DayLines(days), " ")), " ")
-	for _, want := range []string{"history.csv - - - - - model 000001", "monday.csv 1,000 0.2000 0.8000 0.4000 1.02 model 000002 NOTE: accepted", "held back its labels are scrambled"} {
+	for _, want := range []string{"history.csv - - - - - model 000001", "monday.csv 1,000 0.2000 0.8000 0.4000 1.02 model 000002 NOTE: accepted", "held back its labels are scrambled", "1.02 failed"} {
 		if !strings.Contains(table, want) {
 			t.Errorf("the table lacks %q:\n%s", want, table)
 		}
@@ -55,7 +56,7 @@ func TestTheHistoryFitsATerminal(t *testing.T) {
 	for _, date := range []string{"2026-12-16", "2026-12-17"} {
 		d := Day{Outcome: DayPublished, Model: "000002", Note: "a change",
 			Name:    "s3://lake/clicks/dt=" + date + "/part-0.parquet",
-			Records: 1_500_000}
+			Records: 1_500_000, Quality: &Quality{AUC: 0.8}, Split: "train"}
 		days = append(days, d)
 	}
 	lines := NarrowDayLines(days)

@@ -268,7 +268,7 @@ func (r *Run) tiles() (all []tile) {
 // scoreRows and tableRows have a head; the tables on the terminal are made of them,
 // too.
 func (r *Result) scoreRows() [][]string {
-	rows := [][]string{{"split", "samples", "auc", "log loss", "mean prediction", "mean label"}}
+	rows := [][]string{{"split", "records", "auc", "log loss", "mean prediction", "mean label"}}
 	for _, split := range splitOrder {
 		if q, ok := r.Metrics[split]; ok {
 			prediction, label := q.Calibration()

@@ -107,10 +107,10 @@ func TestClustersOfSamplesAreShown(t *testing.T) {
 	lines := strings.Join(r.ExplainSearch(), "\n")
 	for _, want := range []string{
 		"cluster                  all      2      3      4      5      6      7",
-		"samples               36,000  1,000  2,000  3,000  4,000  5,000  6,000",
+		"records               36,000  1,000  2,000  3,000  4,000  5,000  6,000",
 		"<script>                   4      1      2      3      4      0      1",
 		"longlonglonglonglon…       1      1      1      1      1      1      1",
-		"cluster                  all      8      9\nsamples               36,000  7,000  8,000\n<script>                   4      2      3",
+		"cluster                  all      8      9\nrecords               36,000  7,000  8,000\n<script>                   4      2      3",
 	} {
 		if !strings.Contains(lines, want) {
 			t.Errorf("%q is missing in\n%s", want, lines)

@@ -49,7 +49,7 @@ func meritUnit(s *strategy.Report) string {
 
 // fieldTable is what every field got.
 func fieldTable(s *strategy.Report) []string {
-	rows, align := [][]string{{"field", "rows", "kept", "width"}}, "lrrr"
+	rows, align := [][]string{{"field", "rows", "kept", "dimension"}}, "lrrr"
 	for _, f := range s.Fields {
 		rows = append(rows, []string{f.Name, show.Grouped(uint64(f.Rows)), show.Grouped(uint64(f.Kept)), fmt.Sprintf("%d of %d", f.Width, f.Full)})
 	}
@@ -81,11 +81,11 @@ func (r *Result) ExplainSearch() []string {
 	}
 	lines = append(lines, lossLines(s)...)
 	for _, t := range clusterTables(s) {
-		lines = append(lines, "", "samples of every cluster, and how many dimensions of a field they see:")
+		lines = append(lines, "", "records of every cluster, and how many dimensions of a field they see:")
 		lines = append(lines, show.Columns("lr"+strings.Repeat("r", len(t[0])-2), t)...)
 	}
 	if s.PlantedCorrelation != nil {
-		lines = append(lines, "", fmt.Sprintf("rank correlation of the widths found and planted: %.3f", *s.PlantedCorrelation))
+		lines = append(lines, "", fmt.Sprintf("rank correlation of the dimensions found and planted: %.3f", *s.PlantedCorrelation))
 	}
 	return lines
 }

@@ -27,7 +27,7 @@ func clusterTables(r *strategy.Report) (tables [][][]string) {
 			continue
 		}
 		if beside == nil {
-			beside = [][]string{{"cluster", "all"}, {"samples", show.Grouped(all)}}
+			beside = [][]string{{"cluster", "all"}, {"records", show.Grouped(all)}}
 			for _, f := range r.Fields {
 				beside = append(beside, []string{show.Clip(f.Name, clusterName), fmt.Sprint(f.Width)})
 			}

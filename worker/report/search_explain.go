@@ -25,7 +25,7 @@ func (r *Result) explainField(i int) string {
 	}
 	var notes []string
 	if f.Planted != nil {
-		notes = append(notes, fmt.Sprintf("its true width is %d", *f.Planted))
+		notes = append(notes, fmt.Sprintf("its true dimension is %d", *f.Planted))
 	}
 	if f.EffectiveRank > 0 {
 		notes = append(notes, fmt.Sprintf("in the supernet its rows use %.1f", f.EffectiveRank))
@@ -43,7 +43,7 @@ func (r *Result) explainField(i int) string {
 func (r *Result) probes(i int) string {
 	s := r.Search
 	full, _ := trialOf(s, s.Largest)
-	text := "Its embedding has one width only"
+	text := "Its dimension is fixed"
 	for width := range s.Largest.Width(i) {
 		if t, ok := trialOf(s, s.Largest.With(i, width)); ok {
 			with := "Without its embedding"

@@ -25,7 +25,7 @@ func budgetLines(r *strategy.Report) []string {
 	lines = append(lines, fmt.Sprintf(best+" has %s embedding weights (%s), %.1f %% of the supernet's %s.",
 		show.Grouped(uint64(r.Best.Parameters)), show.Bytes(r.Bytes(*r.Best)), share(r.Best.Parameters), show.Grouped(uint64(r.FullParameters))))
 	if c := r.PlantedCorrelation; c != nil {
-		lines = append(lines, fmt.Sprintf("Rank correlation of the widths found with those of the data's hidden model, which are marked below: %.3f.", *c))
+		lines = append(lines, fmt.Sprintf("Rank correlation of the dimensions found with those of the data's hidden model, which are marked below: %.3f.", *c))
 	}
 	if r.LimitBytes > 0 {
 		lines = append(lines, fmt.Sprintf("The budget was %s.", show.Bytes(r.LimitBytes)))
@@ -40,7 +40,7 @@ func paretoPlot(r *strategy.Report) *plot {
 	of := func(t strategy.Trial) point {
 		_, value := t.Score.Judged()
 		return point{X: float64(r.Bytes(t)), Y: value,
-			Title: fmt.Sprintf("%s, %s %.4f, widths %v", show.Bytes(r.Bytes(t)), judgedBy(r), value, t.Candidate.Widths())}
+			Title: fmt.Sprintf("%s, %s %.4f, dimensions %v", show.Bytes(r.Bytes(t)), judgedBy(r), value, t.Candidate.Widths())}
 	}
 	all := series{Name: "candidate", Class: "candidate"}
 	uniform := series{Name: "one width for all fields", Class: "uniform"}

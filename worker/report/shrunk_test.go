@@ -47,7 +47,7 @@ func TestABudgetShowsTheScoresOfTheExportedModel(t *testing.T) {
 	}
 	for shown, wanted := range map[string][]string{
 		brief.String():   {"this model 0.5200 0.6600 0.5100 0.6700 full model 0.7100 0.5500 0.7000 0.5600", "a sample of 50 records of test"},
-		summary.String(): {"the exported model: split samples auc log loss mean prediction mean label valid 100 0.5200", ofFullModel},
+		summary.String(): {"the exported model: split records auc log loss mean prediction mean label valid 100 0.5200", ofFullModel},
 		page.String():    {"test, exported model", "test, full model"},
 	} {
 		for _, want := range wanted {

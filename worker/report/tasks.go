@@ -102,7 +102,7 @@ func (q Quality) taskRows(title string) [][]string {
 	if q.retrieves() {
 		return q.Tasks[0].rankingRows(title)
 	}
-	rows := [][]string{{title, "samples", "metric", "value", "loss", "constant", "calibration"}}
+	rows := [][]string{{title, "records", "metric", "value", "loss", "constant", "calibration"}}
 	for _, t := range q.Tasks {
 		metric, v := t.Headline()
 		row := []string{show.Clip(t.Task, 21), show.Grouped(t.Samples), metric, Figure(float64(v)), "-", "-", "-"}
@@ -121,7 +121,7 @@ func (q Quality) retrieves() bool { return len(q.Tasks) == 1 && q.Tasks[0].Type 
 
 // rankingRows is taskRows for a retrieval task.
 func (q Quality) rankingRows(title string) [][]string {
-	rows := [][]string{{title, "samples", "metric", "value", "popularity"}}
+	rows := [][]string{{title, "records", "metric", "value", "popularity"}}
 	for _, metric := range []string{eval.Recall, eval.NDCG} {
 		popular := "-"
 		if v, known := q.Values[eval.Popular+metric]; known {

@@ -159,7 +159,7 @@ func TestADayHasTheFiguresOfTheServedModel(t *testing.T) {
 	w.train([]report.FileStats{parts})
 	w.links[0].Note = "accepted as a lasting change"
 	d := w.days()[0]
-	const want = "d=1 (2 files): 50,000 records, label rate 0.2000, served AUC 0.8000, level 1.10"
+	const want = "d=1 (2 files): 50,000 records, label rate 0.2000, served AUC 0.8000, calibration ratio 1.10"
 	if got := d.Label() + ": " + d.Figures(); got != want || d.Model != "000001" || d.Note != w.links[0].Note || d.Trained.IsZero() {
 		t.Errorf("the day is %q, want %q: %+v", got, want, d)
 	}

@@ -35,7 +35,7 @@ func TestEveryDayHasOneLine(t *testing.T) {
 			got = append(got, lines)
 		}
 	}
-	const figures = ": 1,000 records, label rate 0.2000, served AUC 0.8000, level 1.02; "
+	const figures = ": 1,000 records, label rate 0.2000, served AUC 0.8000, calibration ratio 1.02; "
 	want := []string{
 		"c-1: trains on monday.csv, 0 B",
 		"c-2: trains on tuesday/a.csv (and 1 more)",
