@@ -1551,7 +1551,7 @@ spec:
                 type: object
               from:
                 description: 'Warm start: initializes the training from an earlier
-                  model. The flag `--from` sets it. See incremental training.'
+                  model. The flag `--from` sets it. See warm starts.'
                 properties:
                   absent:
                     description: The fields whose columns are absent from the training
@@ -1659,8 +1659,8 @@ spec:
                 type: object
               gate:
                 description: The thresholds of the publishing gate, which checks new
-                  files and models in incremental training. These settings do not
-                  affect the trained model. A threshold of 0 stands for its default.
+                  files and models in updates. These settings do not affect the trained
+                  model. A threshold of 0 stands for its default.
                 properties:
                   accept_lasting:
                     description: 'Accepts a lasting change: three periods in a row
