@@ -95,7 +95,7 @@ func TestAxesHaveRoundTicks(t *testing.T) {
 	}
 }
 
-// Clusters of samples are shown some at a time, in lines that fit a terminal, those
+// Clusters of records are shown some at a time, in lines that fit a terminal, those
 // without samples not at all.
 func TestClustersOfSamplesAreShown(t *testing.T) {
 	t.Parallel()
@@ -121,7 +121,7 @@ func TestClustersOfSamplesAreShown(t *testing.T) {
 		t.Fatal(err)
 	}
 	page, err := os.ReadFile(path)
-	if err != nil || !strings.Contains(string(page), "Clusters of samples") || !strings.Contains(string(page), "<td>7,000</td>") {
+	if err != nil || !strings.Contains(string(page), "Clusters of records") || !strings.Contains(string(page), "<td>7,000</td>") {
 		t.Errorf("the page has no clusters; %v", err)
 	}
 	if r.Search.Clusters = nil; strings.Contains(strings.Join(r.ExplainSearch(), "\n"), "cluster") {
