@@ -156,6 +156,7 @@ func TestRunsArePublishedPromotedAndRolledBack(t *testing.T) {
 	if said := run(65, "inverted", job, "--set", "data.train=["+day(2, inverted)+"]", "--publish", models); !strings.Contains(said, "--force-publish") {
 		t.Errorf("it says: %s", said)
 	}
+	run(64, "inverted", "--resume") // the store has decided, so nothing is left to do
 	if said := run(0, "canary", day(3, nil), "--from", models, "--publish", models, "--publish-label", "canary"); strings.Contains(said, "afresh") {
 		t.Errorf("the store lacks the checkpoint: %s", said)
 	}

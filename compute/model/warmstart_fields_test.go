@@ -159,3 +159,25 @@ func grownModelWithoutDense(t *testing.T, s Spec, fields []Port) Model {
 	}
 	return m
 }
+
+// grownNorm returns how the gains of a layer normalization move when it gets a field between its two.
+func grownNorm(t *testing.T) Move {
+	s := Spec{Name: Custom, EmbeddingDim: 1, Blocks: []Block{
+		{Name: "e", Type: "embedding"}, {Name: "norm", Type: "layer_norm", Inputs: []string{"e"}}, {Name: "out", Type: "linear", Inputs: []string{"norm"}}}}
+	was := grownModelWithoutDense(t, s, []Port{{Name: "user"}, {Name: "item"}})
+	is := grownModelWithoutDense(t, s, []Port{{Name: "user"}, {Name: "city"}, {Name: "item"}})
+	return AxesOf(is, nil).Moves(AxesOf(was, nil))["norm.weight"]
+}
+
+// With a gain of 0 before weights of 0, the new field would never get a gradient.
+func TestANewGainStartsAtOne(t *testing.T) {
+	if got, want := grownNorm(t).Apply([]float32{2, 3}), []float32{2, 1, 3}; !slices.Equal(got, want) {
+		t.Errorf("the gains are %v, want %v", got, want)
+	}
+}
+
+func TestEachSlotOfTheOptimizerMovesWithItsWeights(t *testing.T) {
+	if got, want := grownNorm(t).Apply([]float32{2, 3, 4, 5, 6, 7})[3:], []float32{4, 0, 5, 6, 0, 7}; !slices.Equal(got, want) {
+		t.Errorf("the slots are %v, want %v", got, want)
+	}
+}

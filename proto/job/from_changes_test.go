@@ -41,6 +41,7 @@ func TestChangesAreNamed(t *testing.T) {
 		{"", "spec.data.order=time", ""},
 		{"spec.model.embedding_dim=16", "spec.model.embedding_dim=null", ""},
 		{"", "spec.data.fields[0]={name: visitor, column: user}", "field user is renamed to visitor: "},
+		{"spec.data.fields[3]={name: hour, column: time, part: hour}", "spec.data.fields[3]={name: month, column: time, part: month}", "field month is new"},
 		{"", "spec.data.fields[0].column=device", "field user: column was user and is device: "},
 		{"", "spec.data.fields[0].name=device", "field device is new"},
 		{"", "spec.data.fields[3].name=city", "field city is new: the model has not learned it yet"},

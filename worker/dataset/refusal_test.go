@@ -29,6 +29,10 @@ func TestDataThatWouldGiveAWrongModelAreRefused(t *testing.T) {
 	history := func(d *job.Data) {
 		d.Fields = append(d.Fields, job.Field{Name: "b", Sequence: "history", Separator: "|", Share: "a"})
 	}
+	sampled := func(d *job.Data) {
+		history(d)
+		d.NegativeRate = 0.25
+	}
 	weekday := func(d *job.Data) { d.Fields[0].Part = "weekday" }
 	regression := func(d *job.Data) { d.Tasks = []job.Task{{Name: "label", Column: "label", Type: "regression"}} }
 	vectors := func(id string) func(*job.Data) {
@@ -46,6 +50,7 @@ func TestDataThatWouldGiveAWrongModelAreRefused(t *testing.T) {
 		updates bool
 	}{
 		"the own item ends the positives' histories": {visits(func(i int) bool { return i%2 == 1 }), history, "leaks the answer", true},
+		"and those of a few sampled negatives":       {visits(func(i int) bool { return i%2 == 1 || i%50 == 0 }), sampled, "leaks the answer", true},
 		"it ends all histories":                      {visits(func(int) bool { return true }), history, "", false},
 		"many positives are repeated visits":         {visits(func(i int) bool { return i%2 == 1 && i%10 > 3 }), history, "", false},
 		"digits of dates":                            {numbers(20260401), weekday, "set time_format: yyyymmdd", false},

@@ -182,6 +182,68 @@ func TestASideTableInTheFolderOfTheRecordsIsNotTrainedOn(t *testing.T) {
 	}
 }
 
+func TestRecordsWhoseNameBeginsLikeASideTableAreTrainedOn(t *testing.T) {
+	d := tablesIn(t, map[string]string{"users_clicks.csv": "label,user\n1,7\n0,8\n"}, fields("city"), sideTable("users", "user", ""))
+	if err := os.Mkdir(filepath.Join(d.Root, "users"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	write(t, d.Root, "users/a.csv", "user,city\n7,Oslo\n8,Rome\n")
+	d.Train = []string{"*.csv"}
+	if got := all(t, open(t, d), "train"); !slices.Equal(got.Keys, keys("city", "Oslo", "Rome")) {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestASideTableThatIsRewrittenAtTheSameSizeIsReadAgain(t *testing.T) {
+	d := tablesIn(t, map[string]string{"facts.csv": "label,user\n1,7\n"}, fields("city"), sideTable("users.csv", "user", ""))
+	for day, city := range []string{"Oslo", "Rome"} {
+		file := write(t, d.Root, "users.csv", "user,city\n7,"+city+"\n")
+		if err := os.Chtimes(file, time.Time{}, time.Date(2026, time.April, 1+day, 0, 0, 0, 0, time.UTC)); err != nil {
+			t.Fatal(err)
+		}
+		if got := all(t, open(t, d), "train"); !slices.Equal(got.Keys, keys("city", city)) {
+			t.Errorf("the records lack the city %s: %+v", city, got)
+		}
+	}
+}
+
+func TestDecimalCommasChangeOnlyTheNumbersOfASideTable(t *testing.T) {
+	d := tablesIn(t, map[string]string{
+		"facts.csv":  "label;item\n1;7\n0;8\n",
+		"items.csv":  "item;size;price\n7;1,5;2,5\n8;v1.5;0,25\n",
+		"joined.csv": "label;size;price\n1;1,5;2,5\n0;v1.5;0,25\n",
+	}, append(fields("size"), job.Field{Name: "price", Type: "numeric", Transform: "log"}), sideTable("items.csv", "item", ""))
+	d.Delimiter, d.Decimal = ";", ","
+	got := all(t, open(t, d), "train")
+	d.Train, d.SideTables = []string{"joined.csv"}, nil
+	if want := all(t, open(t, d), "train"); !same(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestARequestFollowsAChainOfTables(t *testing.T) {
+	d := tablesIn(t, map[string]string{"users.csv": "user,city\n7,Oslo\n8,Rome\n", "cities.csv": "city,country\nRome,IT\nOslo,NO\n"},
+		fields("country"), sideTable("users.csv", "user", ""), sideTable("cities.csv", "city", ""))
+	values, err := request.NewValues(d)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tables, err := Lookups(t.Context(), d, values)
+	if err != nil {
+		t.Fatal(err)
+	}
+	values = values.WithExtra([]string{"user", "city"})
+	values.LookUp(tables...)
+	user := values.Column([]byte("user"))
+	err = errors.Join(values.Add(user, request.Uint(7)), values.Add(user, request.Uint(8)))
+	unlisted, _, incomplete := values.Complete(2)
+	var got request.Records
+	values.Take(&got, 2)
+	if err = errors.Join(err, incomplete); err != nil || unlisted > 0 || !slices.Equal(got.Keys, keys("country", "NO", "IT")) {
+		t.Errorf("got %+v with %d unlisted keys: %v", got, unlisted, err)
+	}
+}
+
 func TestFaultsOfSideTablesAreRefused(t *testing.T) {
 	const facts = "label,user\n1,7\n0,8\n"
 	read := []job.Field{{Name: "age", Type: "numeric"}}

@@ -86,3 +86,13 @@ func TestThereIsNoLinearBaselineOnASample(t *testing.T) {
 		}
 	}
 }
+
+// The baseline would know only the update's own records, and the model knows the earlier ones too.
+func TestAWarmStartHasNoLinearBaseline(t *testing.T) {
+	t.Parallel()
+	j, r, _ := additive(t, 0, 0)
+	j.Spec.From = &job.From{Model: "yesterday"}
+	if l, err := Baseline(t.Context(), r, j); l != nil || err != nil {
+		t.Errorf("it gets the baseline %+v: %v", l, err)
+	}
+}

@@ -1,6 +1,7 @@
 package finish
 
 import (
+	"context"
 	"errors"
 	"path/filepath"
 	"strings"
@@ -117,5 +118,13 @@ func TestAWarmStartThatCannotBeCheckedHasNotPassed(t *testing.T) {
 	err := errors.Join(m.exportUntrained(t, budget.Options{}), m.Judge(t.Context()))
 	if m.Result.Gate == nil || m.Result.Gate.Passed {
 		t.Errorf("the verdict is %+v: %v", m.Result.Gate, err)
+	}
+}
+
+func TestAnInterruptedBaselineLetsNoModelPass(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	if v, err := done(t).ByScores(ctx); err == nil {
+		t.Errorf("there is no error, and the verdict is %+v", v)
 	}
 }

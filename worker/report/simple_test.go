@@ -91,3 +91,13 @@ func TestATrialRunIsOnlyWarnedOfItsBaseline(t *testing.T) {
 		t.Errorf("the failures are %v, and the warnings %q", r.BehindLinear(far, j), r.Warnings)
 	}
 }
+
+func TestFiveEpochsAreNoTrialRun(t *testing.T) {
+	for epochs, fails := range map[int]bool{4: false, 5: true} {
+		j := defaultJob()
+		j.Spec.Train.Epochs = epochs
+		if failures := behind(10_000).BehindLinear(linearWith(0.7, 0.6), j); (failures != nil) != fails {
+			t.Errorf("with %d epochs the failures are %v", epochs, failures)
+		}
+	}
+}

@@ -92,6 +92,21 @@ func TestFeedbackGainsWhereTheModelIsWrongAndNeverHarms(t *testing.T) {
 	}
 }
 
+func TestAFullLearnerKeepsTheLabelsOfTheLastFiles(t *testing.T) {
+	records := logOf(300, 1)
+	for i, r := range records {
+		r.File = string(rune('a' + i/100))
+	}
+	c := newLearner(200)
+	c.Add(records)
+	c.Settle()
+	for i, r := range records {
+		if c.Has(r.ID) != (i >= 100) {
+			t.Fatalf("label %d of file %s is in use: %t", i, r.File, c.Has(r.ID))
+		}
+	}
+}
+
 func shiftsOf(c *Learner, records []*Label) (all []float32) {
 	for _, r := range records {
 		all = c.Shifts(all, r.Keys, []int64{r.At})

@@ -42,3 +42,15 @@ func TestThePositiveLabelIsClearOrAskedFor(t *testing.T) {
 		}
 	}
 }
+
+func TestALabelWithOnlyNegativesAndGapsIsRefused(t *testing.T) {
+	t.Parallel()
+	for _, value := range []string{"no", "0", "false", "-1"} {
+		labels := []string{value, "", ""}
+		_, err := New(table([]string{"site", "clicked"}, 60, func(i int) []string { return []string{fmt.Sprint("s", i%7), labels[i%3]} }),
+			Options{Label: "clicked", Data: job.Data{Format: job.FormatCSV, Train: []string{"log.csv"}}})
+		if err == nil || !strings.Contains(err.Error(), "it is always "+value) {
+			t.Errorf("%s: %v", value, err)
+		}
+	}
+}

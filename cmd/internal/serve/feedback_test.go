@@ -177,6 +177,24 @@ func TestErasedAndDamagedLinesDoNotCount(t *testing.T) {
 	reaches(t, s, "after the erasure", probed(t, without, ""))
 }
 
+func TestLinesThatAreCorrectedInTheirFileCountAsCorrected(t *testing.T) {
+	t.Parallel()
+	place, folder := publishWith(t, t.TempDir(), 1, timed...), t.TempDir()
+	s := learning(t, place, folder)
+	sendFeedback(t, s, drifting(500, 0))
+	before, texts := probed(t, s, ""), contents(t, folder)
+	for i, file := range feedbackFiles(t, folder) { // the files grow, as they do when lines are added
+		if err := os.WriteFile(file, []byte(strings.ReplaceAll(texts[i], `"hot"`, `"warm"`)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := probed(t, learning(t, place, folder), "")
+	if want == before {
+		t.Fatalf("the corrections leave the scores at %v", want)
+	}
+	reaches(t, s, "after the corrections", want)
+}
+
 func TestAVersionCountsOnlyTheFeedbackThatItLacks(t *testing.T) {
 	t.Parallel()
 	place, folder := publishWith(t, t.TempDir(), 1, timed...), t.TempDir()

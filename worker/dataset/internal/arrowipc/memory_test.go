@@ -93,3 +93,18 @@ func TestSharedValuesCountForEachRow(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheCurrentRecordBatchCountsAgainstTheBudget(t *testing.T) {
+	t.Parallel()
+	const batches, rows = 20, 10_000
+	zeros := int32s(make([]int32, rows)...)
+	batch := array.NewRecord(arrow.NewSchema([]arrow.Field{{Name: "c", Type: zeros.DataType()}}, nil), []arrow.Array{zeros}, rows)
+	f, in := openBytes(t, writeIPC(t, true, slices.Repeat([]arrow.Record{batch}, batches), ipc.WithZstd()))
+	r := f.Reader([]int{0})
+	r.budget.heldMax = 2 * rows * int64(arrow.Int32SizeBytes)
+	for b := range int64(batches) {
+		if _, err := r.Read(in, b*rows, rows); err != nil {
+			t.Fatalf("batch %d: %v", b, err)
+		}
+	}
+}
