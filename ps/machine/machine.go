@@ -2,8 +2,11 @@
 package machine
 
 import (
+	"cmp"
+	"math"
 	"os"
 	"path"
+	"runtime/debug"
 	"strconv"
 	"strings"
 )
@@ -25,6 +28,9 @@ func Memory() uint64 {
 	take(installed())
 	return least
 }
+
+// HeapMax is the smaller of Memory and GOMEMLIMIT, or the largest int64 if neither is known.
+func HeapMax() int64 { return min(int64(cmp.Or(Memory(), math.MaxInt64)), debug.SetMemoryLimit(-1)) }
 
 // memoryLimitFiles are the files that may bound the memory of this process: those of its
 // control group and of all groups above it, in both versions of control groups. In a

@@ -1,12 +1,9 @@
 package serve
 
 import (
-	"cmp"
 	"fmt"
 	"io"
-	"math"
 	"net/http"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 
@@ -20,8 +17,7 @@ var bodies atomic.Int64
 // bodiesMax bounds bodies, so that many clients together cannot exhaust the memory. It is a quarter of the memory, because garbage
 // may take as much again, and it always has room for the largest request.
 var bodiesMax = sync.OnceValue(func() int64 {
-	memory := min(int64(cmp.Or(machine.Memory(), math.MaxInt64)), debug.SetMemoryLimit(-1))
-	return min(max(memory/4, RequestBytesMax*3/2), 256<<20)
+	return min(max(machine.HeapMax()/4, RequestBytesMax*3/2), 256<<20)
 })
 
 const (

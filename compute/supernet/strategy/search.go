@@ -242,3 +242,21 @@ func (s *Search) scoresOf(stored map[Candidate]Trial) (scores []Score, ok bool) 
 	}
 	return scores, len(scores) > 0
 }
+
+// sequel is the state of rounds that follow another strategy.
+type sequel struct {
+	Strategy
+	space  Space
+	limit  int64
+	all    []Trial // by the strategy and by these rounds
+	rounds int
+	over   bool // the strategy has finished
+}
+
+// Tell implements Strategy.
+func (s *sequel) Tell(trials []Trial) {
+	s.all = append(s.all, trials...)
+	if !s.over {
+		s.Strategy.Tell(trials)
+	}
+}

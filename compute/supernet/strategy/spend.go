@@ -10,13 +10,7 @@ import (
 // the winner, by itself. Then it buys what gains most per byte, first with the bytes that are
 // left, then with those of what loses least.
 type spend struct {
-	Strategy
-	space Space
-	limit int64
-
-	all    []Trial // by the strategy and by spending
-	rounds int
-	over   bool // the strategy has finished
+	sequel
 	// base is the winner that is changed, steps what was tried; traded tells that
 	// their combinations were asked for.
 	base   Trial
@@ -90,14 +84,6 @@ func (s *spend) Finalists(trials []Trial) []Trial {
 		return trials
 	}
 	return nil
-}
-
-// Tell implements Strategy.
-func (s *spend) Tell(trials []Trial) {
-	s.all = append(s.all, trials...)
-	if !s.over {
-		s.Strategy.Tell(trials)
-	}
 }
 
 // trade returns candidates within the limit: the first one has bought with what is left, every

@@ -11,14 +11,8 @@ import (
 // single fields of the winner costs, then scores combinations of what cost
 // least. Whatever stays within the tolerance of the best score may win.
 type trim struct {
-	Strategy
-	space     Space
-	limit     int64
+	sequel
 	tolerance float64
-
-	all    []Trial // by the strategy and by trimming
-	rounds int
-	over   bool // the strategy has finished
 	// base is the winner being narrowed, probes what was tried; combined tells
 	// that their combinations were asked for.
 	base     Trial
@@ -73,14 +67,6 @@ func (t *trim) Finalists(trials []Trial) []Trial {
 		return trials
 	}
 	return nil
-}
-
-// Tell implements Strategy.
-func (t *trim) Tell(trials []Trial) {
-	t.all = append(t.all, trials...)
-	if !t.over {
-		t.Strategy.Tell(trials)
-	}
 }
 
 // combine narrows the winner step by step in the order of what the steps cost by

@@ -11,7 +11,6 @@ import (
 	"math"
 	"path"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -219,7 +218,7 @@ func (r *tableReading) read(ctx context.Context) (_ *SideTable, err error) {
 	if err != nil {
 		return nil, err
 	}
-	limit := sideTableBytesMax()
+	limit := machine.HeapMax() / 4 // this leaves room for reading a table, and for a newer table beside the one in service
 	for _, src := range opened.Sources {
 		err := ReadAll(ctx, src, func(batch *cells.Records) error {
 			if err := r.add(t, opened, batch); err != nil {
@@ -244,11 +243,6 @@ func (r *tableReading) read(ctx context.Context) (_ *SideTable, err error) {
 		t.gatherers = append(t.gatherers, sync.OnceValue(func() gatherer { return t.newGatherer(c) }))
 	}
 	return t, nil
-}
-
-// sideTableBytesMax leaves room for reading a table, and for a newer table beside the one in service.
-func sideTableBytesMax() int64 {
-	return min(int64(cmp.Or(machine.Memory(), math.MaxInt64)), debug.SetMemoryLimit(-1)) / 4
 }
 
 // Bytes is about the memory of the table, with its index and its gatherers.

@@ -22,7 +22,12 @@ func SomeFiles(ctx context.Context, in *storage.Files, d job.Data, split string,
 
 // PrepareAny decompresses and decodes files whose format may differ from the format of d.
 func PrepareAny(ctx context.Context, in *storage.Files, d job.Data, some []storage.File) ([]File, error) {
-	contents, err := in.Prepare(ctx, some, storage.Text{Encoding: d.Encoding})
+	return prepareAs(ctx, in, d, some, storage.Text{Encoding: d.Encoding})
+}
+
+// prepareAs makes files readable whose text is encoded in a given way.
+func prepareAs(ctx context.Context, in *storage.Files, d job.Data, some []storage.File, text storage.Text) ([]File, error) {
+	contents, err := in.Prepare(ctx, some, text)
 	if err != nil {
 		return nil, FaultOf(err, "")
 	}

@@ -229,23 +229,10 @@ func TextOf(d job.Data) storage.Text {
 	return storage.Text{Binary: !job.FormatNamed(d.Format).Text, Encoding: d.Encoding}
 }
 
-// prepare makes files readable.
+// prepare makes files readable, and leaves out compressed parts without rows.
 func prepare(ctx context.Context, in *storage.Files, d job.Data, all []storage.File) ([]File, error) {
-	contents, err := in.Prepare(ctx, all, TextOf(d))
-	if err != nil {
-		return nil, FaultOf(err, "")
-	}
-	joins, err := Joins(ctx, d)
-	if err != nil {
-		return nil, err
-	}
-	var files []File
-	for i, c := range contents {
-		if c.Size > 0 || all[i].Named { // else a compressed part without rows
-			files = append(files, File{Path: all[i].Name, Size: c.Size, Found: all[i], Plain: c, joins: joins})
-		}
-	}
-	return files, nil
+	files, err := prepareAs(ctx, in, d, all, TextOf(d))
+	return slices.DeleteFunc(files, func(f File) bool { return f.IsEmptyPart() }), err
 }
 
 // FaultOf makes what whoever named the data can mend an InputError.
