@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -32,5 +33,18 @@ func TestAFailedWriteKeepsTheCountOfScoredRecords(t *testing.T) {
 	must(t, err)
 	if !strings.Contains(string(text), `"fathom_requested":77}`) {
 		t.Errorf("the file has %s", text)
+	}
+}
+
+func TestAFileIsCheckedOnceWhenItIsFirstListed(t *testing.T) {
+	model, file := new(engine.Model), listed{name: "a", written: 1}
+	file.Size = 9
+	f := &Feedback{versions: map[*engine.Model]*version{model: {coverage: coverage{read: map[string]progress{"a": {size: 9}}}}}}
+	models, listing := []*engine.Model{model}, map[string]listed{"a": file}
+	if got := f.changed(models, listing, nil); !slices.Equal(got, []string{"a"}) {
+		t.Errorf("the first listing reads %q, although an edit may have kept the size", got)
+	}
+	if got := f.changed(models, listing, listing); len(got) > 0 {
+		t.Errorf("the second listing reads %q again", got)
 	}
 }

@@ -160,7 +160,7 @@ func (f *Feedback) list(ctx context.Context) (files []listed, err error) {
 	return files, err
 }
 
-// content returns that of a file. One that is gone is empty.
+// content returns the bytes of a file, and none if the file is gone.
 func (f *Feedback) content(ctx context.Context, name string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
@@ -231,7 +231,7 @@ func (f *Feedback) changed(models []*engine.Model, now, before map[string]listed
 		}
 		for name, file := range now {
 			was, known := before[name]
-			edited := known && was != file && was.Size == file.Size
+			edited := !known || was != file && was.Size == file.Size // a file may change between its reading and its first listing
 			if file.written > v.since && (int64(v.read[name].size) != file.Size || edited) {
 				names = append(names, name)
 			}
