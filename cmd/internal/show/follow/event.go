@@ -65,6 +65,8 @@ type Event struct {
 	// Standing is that of its files, as in unusual or too_few.
 	Standing string `json:"standing,omitempty"`
 	bytes    uint64
+	// resized says that an earlier job has read the file at another size.
+	resized bool
 	// ofResult has the warnings in the result of a published model's job.
 	ofResult []string
 	// workdir is that of Events.
@@ -116,14 +118,16 @@ func (e Event) files() string {
 func (e Event) what() string {
 	switch e.Kind {
 	case Taken:
-		late := ""
-		if e.Late {
-			late = "; it comes late"
+		remark := ""
+		if e.resized {
+			remark = "; it has changed since it was last read"
+		} else if e.Late {
+			remark = "; it comes late"
 		}
 		if e.more > 0 {
-			return fmt.Sprintf("%s: trains on %s%s", e.Job, e.files(), late)
+			return fmt.Sprintf("%s: trains on %s%s", e.Job, e.files(), remark)
 		}
-		return fmt.Sprintf("%s: trains on %s, %s%s", e.Job, e.files(), show.Bytes(int64(e.bytes)), late)
+		return fmt.Sprintf("%s: trains on %s, %s%s", e.Job, e.files(), show.Bytes(int64(e.bytes)), remark)
 	case Model:
 		var lines []string
 		if r := e.Recommender; r != nil && r.Events > 0 && len(e.Days) == 0 {
@@ -263,7 +267,10 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 			continue
 		}
 		if before == "" && l.GetJob() != "" {
-			all = append(all, fileEvents(Taken, l, nil)...)
+			for _, e := range fileEvents(Taken, l, nil) {
+				e.resized = resized(f, l, e)
+				all = append(all, e)
+			}
 		}
 		if l.GetState() == Aside {
 			all = append(all, fileEvents(Aside, l, history)...)
@@ -300,6 +307,14 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 		all[i].workdir = s.Workdir
 	}
 	return all
+}
+
+// resized reports whether a link before l has the event's file at another size.
+func resized(f *proto.Follower, l *proto.FollowLink, e Event) bool {
+	differs := func(file *proto.FollowedFile) bool { return file.GetName() == e.File && file.GetBytes() != e.bytes }
+	return slices.ContainsFunc(f.GetLinks(), func(earlier *proto.FollowLink) bool {
+		return earlier.GetNumber() < l.GetNumber() && slices.ContainsFunc(earlier.GetFiles(), differs)
+	})
 }
 
 // Heading names the state of a link in the state Again or Aside. Unusual files need nobody, so they do not count as set aside.

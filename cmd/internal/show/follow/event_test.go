@@ -61,6 +61,19 @@ func TestEventsAreToldOnce(t *testing.T) {
 	}
 }
 
+func TestAFileThatHasGrownIsToldAsChanged(t *testing.T) {
+	for bytes, want := range map[uint64]bool{100: false, 200: true} {
+		links := []*proto.FollowLink{
+			{Number: 1, State: "trained", Job: "a", Count: 1, Files: []*proto.FollowedFile{{Name: "day.csv", Bytes: 100}}},
+			{Number: 2, State: "training", Job: "b", Count: 1, Files: []*proto.FollowedFile{{Name: "day.csv", Bytes: bytes}}},
+		}
+		told := new(Events).Since(&proto.Follower{Links: links})
+		if len(told) != 1 || strings.Contains(told[0].String(), "has changed") != want {
+			t.Errorf("a file of 100 bytes has %d now: told %v", bytes, told)
+		}
+	}
+}
+
 func TestNoticesOfAJobAreToldOnce(t *testing.T) {
 	var events Events
 	status := &proto.JobStatus{Notices: []*proto.Notice{{Text: "a field is new"}}}
