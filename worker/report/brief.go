@@ -88,7 +88,7 @@ func (r *Result) keptModel() string {
 	case r.Stopped == "":
 		return fmt.Sprintf("epoch %d of %d", r.KeptEpoch, last)
 	case r.KeptEpoch == last: // an epoch has several validations
-		return fmt.Sprintf("the best model of epoch %d, in which training stopped", last)
+		return fmt.Sprintf("the best model of epoch %d, in which training stopped early", last)
 	}
 	return fmt.Sprintf("epoch %d of %d; training stopped early", r.KeptEpoch, last)
 }
