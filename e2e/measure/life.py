@@ -337,7 +337,7 @@ class Life:
         absent = [column for column in self.table.days[0] if column not in later]
         records = later.drop(columns=generated.TRUTH, errors="ignore")
         records.assign(dt=date(day + 1), **dict.fromkeys(absent, "")).to_csv(self.sh.work / "test.csv", index=False)
-        p = self.sh.predictions(model)
+        p = self.sh.predictions(model, flags=" ".join(f"--allow-empty={column}" for column in absent))
         return float(roc_auc_score(later["label"], p)), float(p.mean() / later.get(generated.TRUTH, later["label"]).mean() - 1)
 
     def compare(self, day: int) -> None:

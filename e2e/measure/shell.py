@@ -84,8 +84,8 @@ class Shell:
         """The statistics of the publishing gate are no part of a model."""
         return sum(file.stat().st_size for file in (self.work / model).iterdir() if file.name != "gate.json") / 1000
 
-    def predictions(self, model: str, data: Path = Path("test.csv")) -> np.ndarray:
-        self(f"fathom predict --model {model} --data {data} --out {model}.csv")
+    def predictions(self, model: str, data: Path = Path("test.csv"), flags: str = "") -> np.ndarray:
+        self(f"fathom predict --model {model} --data {data} --out {model}.csv {flags}".strip())
         return np.asarray(pd.read_csv(self.work / f"{model}.csv")["prediction"])
 
     def auc(self, data: str, model: str) -> float:

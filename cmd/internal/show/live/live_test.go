@@ -76,7 +76,7 @@ func TestThePageGoesOnWithTheJob(t *testing.T) {
 	if _, text := get(t, url+"?after="+at[1]); !strings.Contains(text, "model hash "+jobtest.Done().GetModelHash()) {
 		t.Errorf("the result is missing:\n%s", text)
 	}
-	if NewBoard(time.Now).revision == NewBoard(time.Now).revision {
+	if before, after := NewBoard(time.Now), NewBoard(time.Now); before.revision == after.revision {
 		t.Error("the page of a coordinator passes for current after its restart")
 	}
 }
