@@ -83,7 +83,7 @@ spec:
 	update := process.StartRun(t, nil, "run", job, "--from", first.Workdir, "--set", "data.train=[without.csv]")
 	update.Result(process.Limit)
 	clicks := func(model, file string) (sum float64) {
-		for _, p := range predict(t, model, file) {
+		for _, p := range predict(t, model, file, "--allow-empty", "topic") {
 			sum += p
 		}
 		return sum

@@ -29,9 +29,9 @@ func train(t *testing.T, j *drawn.Job, sets ...string) (workdir, output string) 
 }
 
 // predict returns the scores of fathom predict for the records of a file: all outputs of one record after the other.
-func predict(t *testing.T, model, file string) (scores []float64) {
+func predict(t *testing.T, model, file string, flags ...string) (scores []float64) {
 	t.Helper()
-	stdout, _ := process.CLI(t, 0, "predict", "--model", model, "--data", file)
+	stdout, _ := process.CLI(t, 0, append([]string{"predict", "--model", model, "--data", file}, flags...)...)
 	lines := strings.Fields(stdout)
 	names, _, _ := strings.Cut(lines[0], ",label")
 	for _, line := range lines[1:] {
