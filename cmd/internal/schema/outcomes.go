@@ -119,13 +119,13 @@ func outcomeOf(c *column) *outcome {
 		return &outcome{column: c, positive: isYes}
 	case c.numeric():
 		return nil
-	case len(values) == 2 && c.positiveOfTwo() != "":
-		positive := c.positiveOfTwo()
-		return &outcome{column: c, positive: func(text string) bool { return text == positive }}
 	case slices.ContainsFunc(values, isChoice) && slices.ContainsFunc(values, func(v string) bool { return !isChoice(v) }):
 		return &outcome{column: c, positive: isChoice}
 	case len(values) == 2:
-		return &outcome{c, func(text string) bool { return text == values[1] }, true} // the rarer one
+		positive := cmp.Or(c.positiveOfTwo(), values[1]) // or else the rarer one
+		// Without a negation, both may be interactions, as views and purchases are.
+		sure := negates(values[0], values[1]) != negates(values[1], values[0])
+		return &outcome{c, func(text string) bool { return text == positive }, !sure}
 	}
 	return nil
 }

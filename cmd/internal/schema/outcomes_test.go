@@ -53,6 +53,17 @@ func checkSaid(t *testing.T, name, said string, texts ...string) {
 	}
 }
 
+func TestTwoActionsAreALabelOnlyIfOneIsANegation(t *testing.T) {
+	for values, want := range map[string][]string{
+		"view,view,purchase":       {"view: 1", "purchase: 1"},
+		"opened,opened,not opened": {"opened: 1", "not opened: 0"},
+	} {
+		log := logWith("action", strings.Split(values, ",")...)
+		said := proposed(t, Options{Events: true, Data: job.Data{Train: []string{"log.csv"}}}, map[string]string{"log.csv": log})
+		checkSaid(t, values, strings.ReplaceAll(said, `"`, ""), want...)
+	}
+}
+
 func TestNoColumnOfALogIsDroppedInSilence(t *testing.T) {
 	events := Options{Events: true}
 	var untimed, counted strings.Builder
