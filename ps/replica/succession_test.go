@@ -68,7 +68,8 @@ func TestNewGroupIsLedByItsFirstMember(t *testing.T) {
 func TestMemberThatIsNamedAloneDoesNotStand(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
-	c.tune = func(_ int, cfg *Config) { cfg.Heartbeat = 2 * time.Minute }
+	// A member that returns gets entries only after several heartbeats, which must fit into the test's patience.
+	c.tune = func(_ int, cfg *Config) { cfg.Heartbeat = 30 * time.Second }
 	c.tcp()
 	c.elect(2)
 	c.push([][]byte{configureCommand()})
