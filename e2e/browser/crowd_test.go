@@ -150,10 +150,8 @@ func TestACrowdedPageOpensFastAndStaysSmall(t *testing.T) {
 	c.call("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": "const wait = setTimeout; window.setTimeout = (go, ms) => ms != 900 ? wait(go, ms) : (window.hold ?? wait)(go)"}, nil)
 	c.call("Page.navigate", map[string]any{"url": url}, nil)
 	c.shows("1,000 shards are well")
+	c.holds(fmt.Sprintf("document.querySelectorAll('.jobs a').length == %d", crowdJobs)) // they come from another call than the shards
 	c.keep("crowd")
-	if jobs := c.eval("document.querySelectorAll('.jobs a').length"); jobs != float64(crowdJobs) {
-		t.Errorf("%v jobs are listed", jobs)
-	}
 
 	online := func(yes bool) {
 		c.call("Network.emulateNetworkConditions", map[string]any{"offline": !yes, "latency": 0, "downloadThroughput": -1, "uploadThroughput": -1}, nil)
