@@ -41,6 +41,7 @@ def test_pipelines_on_real_tables():
     assert cross_val_score(make_pipeline(SimpleImputer(), FathomRegressor()), *load_diabetes(return_X_y=True), cv=3).mean() > 0.3
 
 
+@pytest.mark.filterwarnings("error:(?s).*fathom_weight:fathom.FathomWarning")
 def test_weights_count(clicks):
     X, y = clicks[["page"]], clicks.clicked
     model = FathomClassifier(model="lr", epochs=3, learning_rate=0.1, validation_fraction=0)

@@ -22,6 +22,8 @@ StrPath = str | os.PathLike[str]
 EXIT_INPUT = 64
 STOP_SECONDS = 20
 WARNINGS_REMEMBERED = 1000
+# The scikit-learn estimators pass y and sample_weight in columns with these names.
+LABEL, WEIGHT = "fathom_label", "fathom_weight"
 
 # The flags of init and predict that messages name, and their arguments.
 ARGUMENTS = {"type": "types", "column": "columns", "label-delay": "label_delay"} | {
@@ -68,7 +70,8 @@ def warn(text: str) -> None:
 
 def doubts(summary: str) -> str:
     """Return what a user must know of the guesses of init, such as the columns that it left out and the label that it took for positive."""
-    lines = summary.split("\n\n")[0].splitlines()
+    guesses = re.sub(f"(, )?weight: {WEIGHT}", "", summary.split("\n\n")[0])
+    lines = filter(None, guesses.splitlines())
     kinds = ("numbers:", "categories:", "texts:", "vectors:", "crosses", "event log with", "repeats:", "returns:", "actions:")
     label_is_plain = "is a guess" not in summary and not summary.startswith("event log")
     usual = (*kinds, "groups of about", "side table ", "validation", "test split", *(["label "] if label_is_plain else []))

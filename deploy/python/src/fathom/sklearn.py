@@ -14,7 +14,7 @@ from sklearn.utils.multiclass import check_classification_targets
 from sklearn.utils.validation import check_array, check_consistent_length, check_is_fitted, column_or_1d, validate_data
 
 from . import _data, _sparse
-from ._command import InputError, Json, warn
+from ._command import LABEL, WEIGHT, InputError, Json, warn
 from ._data import Data
 from ._draft import SMALL_ROWS, column_of
 from ._job import NETWORK, merged, network
@@ -22,7 +22,6 @@ from ._training import train
 
 __all__ = ["FathomClassifier", "FathomRegressor"]
 
-LABEL, WEIGHT = "fathom_label", "fathom_weight"
 NAME_BYTES = 128  # the longest name of a field
 # Without a validation split, importance is measured on so many records, and on fewer if that would score more than so many values.
 PERMUTED_ROWS, PERMUTED_VALUES = 1000, 10_000_000
