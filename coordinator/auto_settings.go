@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/monitor"
-	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/coordinator/task"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
@@ -69,12 +68,7 @@ func (l *leader) settled(r *run, train *proto.SplitInfo, data *proto.DataReport,
 	}
 	full = evenShards(full, r.submitted.Open)
 	rows := int64(train.GetRows())
-	var valid int64
-	for _, s := range data.GetSplits() {
-		if s.GetSplit() == splitValid {
-			valid = int64(s.GetRows())
-		}
-	}
+	valid := int64(splitNamed(data.GetSplits(), splitValid).GetRows())
 	full = full.Resolve(job.Facts{Records: rows, Valid: valid, Merged: int64(train.GetMerged()), Positives: train.GetPositives(), Parts: len(data.GetParts()), Values: values, Rare: rare,
 		Occurrences: occurrences, Empty: empty, Resampled: monitor.Resampled(full, data.GetSplits())})
 	if err := full.Validate(); err != nil {
@@ -89,11 +83,7 @@ func (l *leader) settled(r *run, train *proto.SplitInfo, data *proto.DataReport,
 // withSpec adds to a write that the job is from then on the one that was settled, or resharded.
 func (l *leader) withSpec(r *run, w *write, j *job.Job) *write {
 	spec := j.JSON()
-	record, err := json.Marshal(specRecord{Run: r.entry.run, Spec: spec, submission: r.submitted})
-	if err != nil {
-		panic(fmt.Sprintf("coordinator: BUG: encode spec: %v", err))
-	}
-	w.ops = append(w.ops, store.Put(l.keys.spec(r.number), record))
+	w.ops = append(w.ops, l.specOp(r.entry, spec))
 	install := w.apply
 	w.apply = func() {
 		r.entry.spec, r.entry.asked = spec, j.Spec.Cluster

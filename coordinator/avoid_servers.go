@@ -19,8 +19,7 @@ func (l *leader) judgeServer(r *run, n *node, now time.Time) {
 	broken := ""
 	opening := false
 	isolated := false
-	for i := range r.placement.Shards {
-		s := &r.placement.Shards[i]
+	for _, s := range r.placement.Shards {
 		m, hosts := s.hosted(n.name)
 		if !hosts {
 			continue
@@ -62,7 +61,7 @@ func (r *run) keepsUp(n *node) bool {
 }
 
 // soundOthers are the reports of a shard's replicas that serve on other nodes.
-func (l *leader) soundOthers(r *run, s *shardPlacement, n *node, now time.Time) (sound []*proto.GroupReport) {
+func (l *leader) soundOthers(r *run, s shardPlacement, n *node, now time.Time) (sound []*proto.GroupReport) {
 	for _, m := range s.Members {
 		g := r.reportOf(s, m, l.nodes)
 		if m.Node != n.name && g.GetError() == "" && g.GetHasData() && l.nodes[m.Node].alive(now) {
@@ -117,9 +116,9 @@ func (l *leader) relievable(r *run, n *node, now time.Time) bool {
 		if largest == 0 {
 			largest = r.largestShard(l.nodes)
 		}
-		for i := range r.placement.Shards {
-			own, here := r.placement.Shards[i].hosted(n.name)
-			_, there := r.placement.Shards[i].hosted(o.name)
+		for _, s := range r.placement.Shards {
+			own, here := s.hosted(n.name)
+			_, there := s.hosted(o.name)
 			if here && (own.Role == leaving || !there && !o.full(largest)) {
 				return true
 			}

@@ -26,12 +26,7 @@ func (l *leader) judgeWorker(r *run, n *node, now time.Time) {
 		return s == nil || now.Sub(s.heard) > streamGrace || now.Sub(s.aliveSince) < reachPatience
 	})
 	for _, name := range cutOff {
-		agree := 0
-		for _, o := range workers {
-			if slices.Contains(o.worker(r.id()).GetUnreachable(), name) {
-				agree++
-			}
-		}
+		agree := count(workers, func(o *node) bool { return slices.Contains(o.worker(r.id()).GetUnreachable(), name) })
 		// Of the two ends of one broken link, a replicated server is the cheaper one to do without.
 		if 2*agree > len(workers) || len(cutOff) == 1 && r.job.Spec.Cluster.Replicas > 1 {
 			l.avoid(l.nodes[name], fmt.Sprintf("%d of %d workers cannot reach it, such as %s", agree, len(workers), n.name), false, now)
@@ -80,12 +75,7 @@ func (l *leader) judgeFailures(r *run, now time.Time) {
 	name := slices.MaxFunc(slices.Sorted(maps.Keys(all)), func(a, b string) int { return all[a].since.Compare(all[b].since) })
 	last := all[name]
 	workers := l.live(roleWorker, now)
-	failed := 0
-	for _, n := range workers {
-		if all[n.name].Failure != nil {
-			failed++
-		}
-	}
+	failed := count(workers, func(n *node) bool { return all[n.name].Failure != nil })
 	switch waited := now.Sub(last.since); {
 	case failed == 0:
 		return

@@ -78,23 +78,23 @@ type attempt struct {
 // errNoCheckpointDir says that a job has nowhere to put checkpoints.
 var errNoCheckpointDir = errors.New("the job has no spec.checkpoint.dir: set it to a directory that all servers reach, or to an s3:// URL, or start the coordinator with --checkpoint-dir")
 
-// at returns the checkpoint of a step of the present generation, and asks for one when
+// at returns the checkpoint of a step of the present generation, or asks for one and returns nil when
 // there is none yet. Its caller must keep the shards from going past the step, which is
 // so while the job is not TRAINING beyond it, and call again: decide is called whenever
 // something has changed. A leader that takes over starts over.
-func (c *checkpoints) at(step uint64) (info *proto.CheckpointInfo, ok bool) {
+func (c *checkpoints) at(step uint64) *proto.CheckpointInfo {
 	r := c.run
 	if r.job.Spec.Checkpoint.Dir == "" {
 		r.fail(true, "%v", errNoCheckpointDir)
-		return nil, false
+		return nil
 	}
 	for _, info := range r.position.status.GetCheckpoints() {
 		if info.GetStep() == step && strings.Contains(info.GetLocation(), checkpoint.Name(r.groupJob(), step)) {
-			return info, true
+			return info
 		}
 	}
 	c.wanted = step
-	return nil, false
+	return nil
 }
 
 // tend begins the checkpoint that is due, gives up what cannot be finished, and commits

@@ -116,7 +116,7 @@ func (c *checkpoints) record(a *attempt, m *checkpoint.Manifest, now time.Time) 
 			p.Kept = keptAsked
 		}
 	})
-	return w.and(&write{apply: func() {
+	return w.then(func() {
 		c.attempt, c.failure, c.written = nil, "", a
 		if c.wanted == a.step { // it was asked for again while it was written
 			c.wanted = 0
@@ -125,7 +125,7 @@ func (c *checkpoints) record(a *attempt, m *checkpoint.Manifest, now time.Time) 
 		l.metrics.checkpoints.WithLabelValues("done").Inc()
 		l.metrics.checkpointSeconds.Observe(info.GetSeconds())
 		l.log.Info("checkpoint is complete", "job", r.name, "step", info.GetStep(), "location", info.GetLocation(), "bytes", info.GetBytes())
-	}})
+	})
 }
 
 // retained is which checkpoints are kept: the newest ones of this generation, and
@@ -168,10 +168,7 @@ func (c *checkpoints) manifest(a *attempt) (*checkpoint.Manifest, error) {
 	for i, s := range r.placement.Shards {
 		f := a.files[i]
 		file := checkpoint.File{Shard: s.ID, Lo: s.Lo, Hi: s.Hi, Name: f.GetName(), Bytes: int64(f.GetBytes()),
-			SHA256: hex.EncodeToString(f.GetSha256()), Rows: f.GetRows()}
-		for _, d := range denseOf(s.ID, r.placement.Dense, len(r.layout.dense)) {
-			file.Dense = append(file.Dense, uint32(r.layout.dense[d].ID))
-		}
+			SHA256: hex.EncodeToString(f.GetSha256()), Rows: f.GetRows(), Dense: r.denseIDs(s.ID)}
 		var sum [hashBytes]byte
 		for j, p := range f.GetParts() {
 			if len(p) != hashBytes || len(f.GetParts()) != len(r.layout.tables)+1 {

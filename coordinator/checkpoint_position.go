@@ -214,15 +214,3 @@ func positionFrom(from *manifestSource, j *job.Job, now time.Time) *position {
 	s.CreatedUnixNano, s.StartedUnixNano, s.EndedUnixNano = now.UnixNano(), 0, 0
 	return p
 }
-
-// checkPlace refuses a place of checkpoints that cannot be meant.
-func checkPlace(j *job.Job) error {
-	c := &j.Spec.Checkpoint
-	if c.Dir == "" {
-		return nil
-	}
-	if err := stored.CheckLocation(c.Dir); err != nil {
-		return fmt.Errorf("spec.checkpoint.dir: %w", err)
-	}
-	return nil
-}

@@ -103,10 +103,10 @@ func (l *leader) resumeFrom(r *run, from *manifestSource, now time.Time) *write 
 	if from.search != nil {
 		w.ops = append(w.ops, store.Put(l.keys.search(r.number), from.search.encode()))
 	}
-	return w.and(&write{apply: func() {
+	return w.then(func() {
 		r.entry.record, l.run = from.search, nil // the job is pending again
 		l.log.Info("the job continues from its newest checkpoint", "job", r.name, "step", from.origin.Step, "location", from.origin.Location)
-	}})
+	})
 }
 
 // newestOwn finds the newest usable checkpoint that a job has made with the data of a digest; nil: there is none.

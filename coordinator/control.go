@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/coordinator/follower"
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
@@ -198,7 +198,12 @@ func (l *leader) admit(ctx context.Context, j *job.Job, restore string) (a *admi
 	if a.spec = a.job.JSON(); len(a.spec) > specBytesMax {
 		return nil, fmt.Errorf("the spec with its defaults has %d bytes, at most %d are accepted", len(a.spec), specBytesMax)
 	}
-	return a, checkPlace(a.job)
+	if dir := a.job.Spec.Checkpoint.Dir; dir != "" {
+		if err := stored.CheckLocation(dir); err != nil {
+			return nil, fmt.Errorf("spec.checkpoint.dir: %w", err)
+		}
+	}
+	return a, nil
 }
 
 func (l *leader) submit(a *admission, now time.Time) (*write, error) {
@@ -236,16 +241,12 @@ func (l *leader) submit(a *admission, now time.Time) (*write, error) {
 		a.before.goOn(e.position)
 	}
 	e.position.Resumes = a.resumes && j.Spec.Checkpoint.Dir != ""
-	specBytes, err := json.Marshal(specRecord{Run: e.run, Spec: a.spec, submission: a.submission})
-	if err != nil {
-		return nil, fmt.Errorf("encode spec: %w", err)
-	}
 	positionOps, stored, err := l.positionOps(e, e.position)
 	if err != nil {
 		return nil, err
 	}
 	removed, ops := l.removeOldest()
-	ops = append(append(ops, store.Put(l.keys.spec(e.number), specBytes)), positionOps...)
+	ops = append(append(ops, l.specOp(e, a.spec)), positionOps...)
 	if e.record != nil {
 		ops = append(ops, store.Put(l.keys.search(e.number), e.record.encode()))
 	}

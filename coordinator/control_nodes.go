@@ -19,7 +19,7 @@ func (c *controlService) Groups(ctx context.Context, r *proto.StatusRequest) (re
 		if hosted == nil || hosted.entry != e || e.placement == nil {
 			return status.Errorf(codes.FailedPrecondition, "the servers do not hold job %s any more, or not yet", e.name)
 		}
-		reply = &proto.GroupsReply{Job: e.groupJob(), Run: e.groupRun(), Generation: e.position.Generation, Shards: l.routesOf(hosted, time.Now()), Replicas: l.replicaStatuses(hosted)}
+		reply = &proto.GroupsReply{Job: e.groupJob(), Run: e.groupRun(), Generation: e.position.Generation, Shards: l.routes(hosted, time.Now()), Replicas: l.replicaStatuses(hosted)}
 		if hosted.phase() == proto.Phase_PHASE_DONE {
 			reply.FinalVersion = e.position.LastStep
 		}
@@ -30,8 +30,7 @@ func (c *controlService) Groups(ctx context.Context, r *proto.StatusRequest) (re
 
 // replicaStatuses are those of a run's replicas, by shard.
 func (l *leader) replicaStatuses(r *run) (all []*proto.ReplicaStatus) {
-	for i := range r.placement.Shards {
-		s := &r.placement.Shards[i]
+	for _, s := range r.placement.Shards {
 		for _, m := range s.Members {
 			state := &proto.ReplicaStatus{Shard: uint32(s.ID), Node: m.Node, Trouble: "its server has not reported it"}
 			if g := r.reportOf(s, m, l.nodes); g != nil {
@@ -45,7 +44,7 @@ func (l *leader) replicaStatuses(r *run) (all []*proto.ReplicaStatus) {
 
 // Drain makes a parameter server one that is to hold no replicas, or undoes it.
 func (c *controlService) Drain(ctx context.Context, r *proto.DrainRequest) (*proto.NodeStatus, error) {
-	l, err := c.service.change(ctx, func(l *leader, now time.Time) (*write, error) { return l.drain(r.GetNode(), !r.GetUndo(), now) })
+	l, err := c.service.change(ctx, func(l *leader, _ time.Time) (*write, error) { return l.drain(r.GetNode(), !r.GetUndo()) })
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +58,7 @@ func (c *controlService) Drain(ctx context.Context, r *proto.DrainRequest) (*pro
 	return &proto.NodeStatus{Node: r.GetNode(), Role: rolePS, Draining: !r.GetUndo()}, nil
 }
 
-func (l *leader) drain(name string, drain bool, now time.Time) (*write, error) {
+func (l *leader) drain(name string, drain bool) (*write, error) {
 	n := l.nodes[name]
 	switch {
 	case l.draining[name] == drain && (drain || n != nil):

@@ -109,10 +109,8 @@ func (l *leader) validated(r *run, now time.Time, score *proto.Score, more bool)
 	verdict := monitor.Judge(r.job, r.position.status.GetSplits(), append(r.position.stageScores(), score))
 	score.Best = verdict.Best == score
 	pins := score.Best && r.restoresBest()
-	if pins {
-		if _, ok := r.checkpoints.at(r.position.LastStep); !ok {
-			return nil // the shards stand still until it is there
-		}
+	if pins && r.checkpoints.at(r.position.LastStep) == nil {
+		return nil // the shards stand still until it is there
 	}
 	keep := func(p *position) {
 		p.status.Scores = append(p.status.Scores, score)
@@ -179,14 +177,13 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 	if r.isItsOrigin() && !discarded {
 		location = r.position.Origin.Location
 	} else if discarded || r.job.Spec.Checkpoint.AtEnd || len(r.job.FinalSplits()) > 0 || r.position.inFinalStage() { // it leads to the measured model
-		info, ok := r.checkpoints.at(r.position.LastStep)
-		if location = info.GetLocation(); !ok {
+		info := r.checkpoints.at(r.position.LastStep)
+		if info == nil {
 			return nil
 		}
-	} else if r.submitted.Keep {
-		if _, ok := r.checkpoints.at(r.position.LastStep); !ok {
-			return nil
-		}
+		location = info.GetLocation()
+	} else if r.submitted.Keep && r.checkpoints.at(r.position.LastStep) == nil {
+		return nil
 	}
 	groups, ok := r.final(l.nodes, now)
 	if !ok {
@@ -227,12 +224,9 @@ func (r *run) best() *proto.CheckpointInfo {
 
 // pinned is the pinned checkpoint of a step that belongs; nil: there is none.
 func (r *run) pinned(belongs func(step uint64) bool) *proto.CheckpointInfo {
-	for _, c := range r.position.status.GetCheckpoints() {
-		if slices.Contains(r.position.Pinned, c.GetStep()) && belongs(c.GetStep()) {
-			return c
-		}
-	}
-	return nil
+	return findFirst(r.position.status.GetCheckpoints(), func(c *proto.CheckpointInfo) bool {
+		return slices.Contains(r.position.Pinned, c.GetStep()) && belongs(c.GetStep())
+	})
 }
 
 // pin keeps the checkpoint of a step, in the place of that of the same stage.
@@ -294,13 +288,13 @@ func (l *leader) move(r *run, now time.Time, changes ...func(p *position)) *writ
 			change(p)
 		}
 	})
-	return w.and(&write{apply: func() {
+	return w.then(func() {
 		r.beginPhase()
 		r.progress.Restart()
 		if r.located() {
 			r.progress.NoteSamples(time.Now(), r.samples(r.step()))
 		}
-	}})
+	})
 }
 
 // end is the move into a last phase.

@@ -98,9 +98,6 @@ func (r *run) noteMoved(n *node, before *proto.NodeReport, nodes map[string]*nod
 
 // keepBehind stops and restarts the clock of behind at a change of phase.
 func (r *run) keepBehind(now time.Time) {
-	if r.behind == nil {
-		r.behind = map[string]time.Time{}
-	}
 	switch training := r.phase() == proto.Phase_PHASE_TRAINING; {
 	case !training && r.paused.IsZero():
 		r.paused = now

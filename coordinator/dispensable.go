@@ -26,8 +26,7 @@ func (s *Service) Dispensable(server string) error {
 	if saved || givenUp {
 		return nil
 	}
-	for i := range r.placement.Shards {
-		shard := &r.placement.Shards[i]
+	for _, shard := range r.placement.Shards {
 		if _, hosted := shard.hosted(server); !hosted {
 			continue
 		}

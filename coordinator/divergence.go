@@ -28,7 +28,7 @@ func hashAt(g *proto.GroupReport, version uint64) string {
 // most agree, the others are given up, unless they have answered pulls: then
 // wrong rows may have reached the model. When none is in the majority, nobody
 // knows which one is right.
-func (r *run) compareHashes(s *shardPlacement, version uint64, nodes map[string]*node, now time.Time) {
+func (r *run) compareHashes(s shardPlacement, version uint64, nodes map[string]*node, now time.Time) {
 	if r.job.Async() && version < r.position.LastStep {
 		return // in the middle, lanes behind the version are applied here and not yet there
 	}

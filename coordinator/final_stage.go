@@ -49,8 +49,7 @@ func (r *run) checkpointOf(step uint64) *proto.CheckpointInfo {
 	if best := r.best(); best != nil && best.GetStep() == step {
 		return best
 	}
-	info, _ := r.checkpoints.at(step)
-	return info
+	return r.checkpoints.at(step)
 }
 
 // enterFinalStage changes a position to the start of the stage, at the step of the measured model. Its checkpoint may be nil.
@@ -103,11 +102,11 @@ func (l *leader) nextInFinalStage(r *run, now time.Time, score *proto.Score, kee
 
 // staged adds to a write that the run is prepared for the stage that it begins.
 func (r *run) staged(w *write) *write {
-	return w.and(&write{apply: func() {
+	return w.then(func() {
 		if err := r.setStage(); err != nil {
 			r.fail(false, "%v", err)
 		}
-	}})
+	})
 }
 
 // seenSplits names the held-out splits with records that the final stage of an earlier model has trained on, and the empty ones.

@@ -32,7 +32,7 @@ func (r *run) final(nodes map[string]*node, now time.Time) (groups []*proto.Grou
 			if n == nil || !m.votes() || r.shards[s.ID].diverged[m.id()] {
 				continue
 			}
-			g := r.reportOf(&s, m, nodes)
+			g := r.reportOf(s, m, nodes)
 			switch {
 			case g != nil && g.GetError() != "":
 			case g != nil && g.GetVersion() == r.position.LastStep && len(g.GetHash()) == hashBytes:
@@ -125,7 +125,7 @@ func (r *run) newest(nodes map[string]*node) []*proto.GroupReport {
 	for _, s := range r.placement.Shards {
 		var at *proto.GroupReport
 		for _, m := range s.Members {
-			if g := r.reportOf(&s, m, nodes); g != nil && g.GetError() == "" && (at == nil || g.GetVersion() > at.GetVersion()) {
+			if g := r.reportOf(s, m, nodes); g != nil && g.GetError() == "" && (at == nil || g.GetVersion() > at.GetVersion()) {
 				at = g
 			}
 		}

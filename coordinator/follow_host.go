@@ -95,12 +95,7 @@ func (h host) runners() (all []remote.Runner) {
 }
 
 func (h host) entry(number uint64) *entry {
-	for _, e := range slices.Backward(h.l.entries) {
-		if e.number == number {
-			return e
-		}
-	}
-	return nil
+	return findFirst(h.l.entries, func(e *entry) bool { return e.number == number })
 }
 
 func (e *entry) exported() *follower.Job {
@@ -177,16 +172,11 @@ func (h host) Stranded(number uint64) bool {
 	if r == nil || r.number != number || r.placement == nil {
 		return false
 	}
-	for _, s := range r.placement.Shards {
-		failing := 0
-		for _, m := range s.Members {
-			if n := h.l.nodes[m.Node]; n != nil && n.group(r.groupJob(), uint32(s.ID)).GetError() != "" {
-				failing++
-			}
-		}
-		if 2*failing >= len(s.Members) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.placement.Shards, func(s shardPlacement) bool {
+		failing := count(s.Members, func(m member) bool {
+			n := h.l.nodes[m.Node]
+			return n != nil && n.group(r.groupJob(), uint32(s.ID)).GetError() != ""
+		})
+		return 2*failing >= len(s.Members)
+	})
 }

@@ -59,7 +59,7 @@ func (l *leader) release(r *run, now time.Time, location string, changes []func(
 		return nil
 	}
 	w := l.move(r, now, append(changes, func(p *position) { p.Searches = location })...)
-	return w.and(&write{apply: r.checkpoints.refuseRequests}).and(next)
+	return w.then(r.checkpoints.refuseRequests).and(next)
 }
 
 // endReleased is the write that ends a released job whose search is over, or nil.

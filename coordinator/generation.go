@@ -86,18 +86,23 @@ type target struct {
 }
 
 // groupRun is the run number of the present generation.
-func (e *entry) groupRun() uint64 {
-	if e.position.Generation == 0 {
+func (e *entry) groupRun() uint64 { return e.runOf(e.position.Generation) }
+
+func (e *entry) runOf(generation uint64) uint64 {
+	if generation == 0 {
 		return e.run
 	}
+
 	// Different for all generations of all runs, but for chance.
-	return random.Mix(e.run + e.position.Generation*0x9e3779b97f4a7c15)
+	return random.Mix(e.run + generation*0x9e3779b97f4a7c15)
 }
 
 // groupJob names the job in orders to servers and their reports.
-func (e *entry) groupJob() string {
+func (e *entry) groupJob() string { return e.jobOf(e.position.Generation) }
+
+func (e *entry) jobOf(generation uint64) string {
 	var run [8]byte // every decision asks for it many times, and fmt would take a sixth of its time
-	binary.BigEndian.PutUint64(run[:], e.groupRun())
+	binary.BigEndian.PutUint64(run[:], e.runOf(generation))
 	return e.name + "-" + hex.EncodeToString(run[:])
 }
 
@@ -109,7 +114,7 @@ func (e *entry) groupJob() string {
 //
 // To score the test split with the model of an earlier validation:
 //
-//	info, ok := r.checkpoints.at(best.GetVersion()) // see checkpoint.go
+//	info := r.checkpoints.at(best.GetVersion()) // see checkpoint.go
 //	l.reform(r, now, originOf(info), stageTesting.at(info.GetStep()))
 func (l *leader) reform(r *run, now time.Time, from *origin, then target, changes ...func(p *position)) *write {
 	if was := r.position.Origin; from != nil && was != nil && (was.Chained || was.Amends) {
@@ -136,8 +141,7 @@ func (l *leader) reform(r *run, now time.Time, from *origin, then target, change
 // were formed; empty: there is none. There is nobody to take its data from yet, and
 // it must not vote with what it has left.
 func (r *run) lostMember(nodes map[string]*node) string {
-	for i := range r.placement.Shards {
-		s := &r.placement.Shards[i]
+	for _, s := range r.placement.Shards {
 		for _, m := range s.Members {
 			if r.reportOf(s, m, nodes).GetLost() {
 				return m.Node
@@ -150,9 +154,9 @@ func (r *run) lostMember(nodes map[string]*node) string {
 // formAnew gives up groups that are not formed yet, in which nothing is trained,
 // and begins again with others.
 func (l *leader) formAnew(r *run, now time.Time, node string) *write {
-	return l.disband(r, now).and(&write{apply: func() {
+	return l.disband(r, now).then(func() {
 		l.log.Warn("a replica was lost before its group was formed: all groups start again", "job", r.name, "node", node, "generation", r.position.Generation)
-	}})
+	})
 }
 
 // disband gives up a job's groups, so that those of the next generation are formed.
@@ -217,10 +221,8 @@ func (r *run) checkOrigin(nodes map[string]*node) (ok bool) {
 	if from.WarmStart {
 		begins = from.Version
 	}
-	for _, g := range groups {
-		if g.GetVersion() != begins || len(g.GetHash()) != hashBytes {
-			return false
-		}
+	if slices.ContainsFunc(groups, func(g *proto.GroupReport) bool { return g.GetVersion() != begins || len(g.GetHash()) != hashBytes }) {
+		return false
 	}
 	if from.WarmStart {
 		return true // its hash is that of another model

@@ -180,9 +180,6 @@ func (l *leader) joinPass(join *proto.IndexMessage) (*run, *firstPass, string) {
 		return nil, nil, ""
 	}
 	all := &r.passes
-	if all.byShape == nil {
-		all.byShape, all.shapes = map[string]*firstPass{}, map[string]string{}
-	}
 	// A worker with other files may have made an index that is not the job's. Whoever comes later need not have those.
 	if pass := all.byShape[join.GetShape()]; pass == nil || pass.index != nil && r.position.Digest != "" {
 		all.byShape[join.GetShape()] = &firstPass{round: firstpass.NewRound(nil, nil), moved: make(chan struct{})}

@@ -96,14 +96,11 @@ func (x *indexes) add(ctx context.Context, l *leader, stored storedIndex, index 
 		return l.commit(ctx, func(time.Time) (*write, error) { return &write{ops: ops, apply: func() {}}, nil })
 	}
 	list := func(all []storedIndex, ops ...store.Op) error {
-		b, err := json.Marshal(all)
-		if err != nil {
-			panic(fmt.Sprintf("coordinator: BUG: encode the list of indexes: %v", err))
+		if err := put(append(ops, store.Put(l.keys.indexList(), encode(all)))...); err != nil {
+			return err
 		}
-		if err = put(append(ops, store.Put(l.keys.indexList(), b))...); err == nil {
-			x.list = all
-		}
-		return err
+		x.list = all
+		return nil
 	}
 	stored.Bytes, stored.SHA256 = len(index), sumOfIndex(index)
 	first, size := len(x.list), stored.Bytes

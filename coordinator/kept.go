@@ -54,7 +54,7 @@ func (e *entry) sources() []string {
 // ownRuns are the folders into which a job has written checkpoints.
 func (e *entry) ownRuns() (all []string) {
 	for generation := range e.position.Generation + 1 {
-		all = append(all, (&entry{name: e.name, run: e.run, position: &position{Generation: generation}}).groupJob())
+		all = append(all, e.jobOf(generation))
 	}
 	return all
 }

@@ -340,9 +340,7 @@ func (l *leader) setPosition(e *entry, now time.Time, change func(p *position)) 
 		if !moved {
 			return
 		}
-		if l.moved != nil {
-			close(l.moved)
-		}
+		close(l.moved)
 		l.moved = make(chan struct{})
 		l.metrics.phaseChanges.WithLabelValues(phaseName(after)).Inc()
 		attrs := []any{"job", e.name, "phase", phaseName(after), "epoch", p.status.GetEpoch()}
@@ -369,3 +367,6 @@ func (w *write) and(more *write) *write {
 	}
 	return &write{of: w.of, ops: append(w.ops[:len(w.ops):len(w.ops)], more.ops...), apply: func() { w.apply(); more.apply() }}
 }
+
+// then is the write with more to do in memory once it is applied.
+func (w *write) then(apply func()) *write { return w.and(&write{apply: apply}) }

@@ -32,7 +32,7 @@ func (m majorityLoss) overdue(now time.Time) bool {
 }
 
 // countVoters returns how many voters a shard has, how many of them are away, and how many have lost their data.
-func (r *run) countVoters(s *shardPlacement, nodes map[string]*node, now time.Time) (voters, away, empty int) {
+func (r *run) countVoters(s shardPlacement, nodes map[string]*node, now time.Time) (voters, away, empty int) {
 	for _, m := range s.Members {
 		if m.Role == learning {
 			continue
@@ -58,10 +58,9 @@ func (r *run) countVoters(s *shardPlacement, nodes map[string]*node, now time.Ti
 func (l *leader) noteMajorityLoss(r *run, now time.Time) {
 	lacking, mayReturn := false, true
 	if r.placement != nil && r.placement.Formed {
-		for i := range r.placement.Shards {
-			s := &r.placement.Shards[i]
+		for _, s := range r.placement.Shards {
 			voters, away, empty := r.countVoters(s, l.nodes, now)
-			if 2*(away+empty) >= voters && r.leaderOf(*s, l.nodes, now) == "" {
+			if 2*(away+empty) >= voters && r.leaderOf(s, l.nodes, now) == "" {
 				lacking = true
 				mayReturn = mayReturn && 2*empty < voters
 			}
@@ -123,13 +122,13 @@ func (l *leader) startOver(r *run, now time.Time) *write {
 	s.Notices = append(s.Notices, &proto.Notice{Text: fmt.Sprintf("%s at step %d, so the lost steps are trained again; that does not change the model", restartNotice, step)})
 	w := l.setPosition(r.entry, now, func(p *position) { *p = *beginning })
 	w.ops = append(w.ops, store.Delete(l.keys.placement(r.number)), store.Delete(l.keys.search(r.number)))
-	return w.and(&write{apply: func() {
+	return w.then(func() {
 		r.checkpoints.abandon(fmt.Errorf("job %s has no checkpoint of this step, because %s", r.name, restartNotice))
 		r.entry.placement = nil
 		r.entry.record = nil
 		l.run = nil
 		l.log.Warn(restartNotice+": the job goes on from its newest checkpoint, or from its beginning", "job", r.name, "step", step)
-	}})
+	})
 }
 
 // beginning returns the position of the job before its first step, in the next generation. It keeps what is known of the data.

@@ -26,14 +26,6 @@ func (l *leader) makesDo(now time.Time) bool {
 	return now.Sub(l.elected) > patience
 }
 
-// serversNeeded is with how many of the servers that it asks for a job can begin now.
-func (l *leader) serversNeeded(asked int, now time.Time) int {
-	if l.makesDo(now) {
-		return asked/2 + 1
-	}
-	return asked
-}
-
 // choose returns the servers for new shards with so many replicas. It would rather have a replica less than one on a server that cannot keep it.
 func (l *leader) choose(names []string, replicas int, now time.Time) []string {
 	if sound := l.preferred(names, 0, now); replicasOn(l.pools(sound)) >= replicas {

@@ -84,12 +84,7 @@ func (n *node) worker(id string) *proto.WorkerReport {
 
 // group is what the server reports of one shard of the given job.
 func (n *node) group(id string, shard uint32) *proto.GroupReport {
-	for _, g := range n.report.GetGroups() {
-		if g.GetJob() == id && g.GetShard() == shard {
-			return g
-		}
-	}
-	return nil
+	return findFirst(n.report.GetGroups(), func(g *proto.GroupReport) bool { return g.GetJob() == id && g.GetShard() == shard })
 }
 
 // checkReport refuses a report that cannot be of a member.

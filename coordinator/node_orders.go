@@ -83,7 +83,10 @@ func (l *leader) shareOut(now time.Time) {
 // refreshOrders gives every living node the order it should have now. A
 // revision names one content: it changes exactly when the order does.
 func (l *leader) refreshOrders(now time.Time) {
-	routes := l.routes(now)
+	var routes []*proto.ShardRoute
+	if r := l.active(); r != nil && r.placement != nil {
+		routes = l.routes(r, now)
+	}
 	var leaders []string
 	if r := l.hosted(); r != nil && r.placement != nil {
 		leaders = l.leaders(r, now)
@@ -204,27 +207,16 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 	return w
 }
 
-// routes reports where the active job's shards are.
-func (l *leader) routes(now time.Time) []*proto.ShardRoute {
-	r := l.active()
-	if r == nil || r.placement == nil {
-		return nil
-	}
-	return l.routesOf(r, now)
-}
-
-func (l *leader) routesOf(r *run, now time.Time) []*proto.ShardRoute {
+// routes reports where a run's shards are.
+func (l *leader) routes(r *run, now time.Time) []*proto.ShardRoute {
 	routes := make([]*proto.ShardRoute, len(r.placement.Shards))
 	for i, s := range r.placement.Shards {
 		routes[i] = &proto.ShardRoute{Shard: uint32(s.ID), KeyLo: s.Lo, KeyHi: s.Hi,
-			Leader: r.leaderOf(s, l.nodes, now)}
+			Leader: r.leaderOf(s, l.nodes, now), Dense: r.denseIDs(s.ID)}
 		for j, m := range r.members(s, l.nodes) {
 			if s.Members[j].votes() {
 				routes[i].Members = append(routes[i].Members, &proto.Member{Node: m.GetNode(), Address: m.GetAddress()})
 			}
-		}
-		for _, d := range denseOf(s.ID, r.placement.Dense, len(r.layout.dense)) {
-			routes[i].Dense = append(routes[i].Dense, uint32(r.layout.dense[d].ID))
 		}
 	}
 	return routes
@@ -238,8 +230,7 @@ func (l *leader) groupOrders(n *node, leaders []string) []*proto.GroupOrder {
 		return nil
 	}
 	var groups []*proto.GroupOrder
-	for i := range r.placement.Shards {
-		s := r.placement.Shards[i]
+	for i, s := range r.placement.Shards {
 		own, ok := s.hosted(n.name)
 		if !ok {
 			continue

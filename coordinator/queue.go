@@ -143,7 +143,7 @@ func (l *leader) startNext(now time.Time) *write {
 			}
 			p.status.StartedUnixNano = cmp.Or(p.status.StartedUnixNano, now.UnixNano())
 		})
-		return w.and(&write{apply: func() {
+		return w.then(func() {
 			if l.run != nil {
 				r.before = l.run.placement
 			}
@@ -156,7 +156,7 @@ func (l *leader) startNext(now time.Time) *write {
 					n.avoidance = avoidance{}
 				}
 			}
-		}})
+		})
 	}
 	return nil
 }
@@ -182,7 +182,7 @@ func (l *leader) passOver(r *run, now time.Time) *write {
 // requeue completes the write that makes the active job pending.
 func (l *leader) requeue(r *run, w *write, now time.Time) *write {
 	blocked := r.blocked()
-	return w.and(&write{apply: func() {
+	return w.then(func() {
 		r.checkpoints.refuseRequests()
 		if blocked {
 			r.stalled = now
@@ -190,7 +190,7 @@ func (l *leader) requeue(r *run, w *write, now time.Time) *write {
 			r.starved += now.Sub(r.outage.since)
 		}
 		l.run = nil
-	}})
+	})
 }
 
 // mustYield reports whether a job that trains is to stop for a follower's, for a colleague's after its turn, or for any other

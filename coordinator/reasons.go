@@ -86,15 +86,11 @@ func (l *leader) shortShards(r *run, now time.Time) (short int) {
 	if r == nil || r.placement == nil || !r.placement.Formed {
 		return 0
 	}
-	for i := range r.placement.Shards {
-		s := &r.placement.Shards[i]
-		serving := 0
-		for _, m := range s.Members {
+	for _, s := range r.placement.Shards {
+		serving := count(s.Members, func(m member) bool {
 			g := r.reportOf(s, m, l.nodes)
-			if m.votes() && g != nil && g.GetError() == "" && !g.GetLeaderless() && l.nodes[m.Node].alive(now) {
-				serving++
-			}
-		}
+			return m.votes() && g != nil && g.GetError() == "" && !g.GetLeaderless() && l.nodes[m.Node].alive(now)
+		})
 		if serving < r.job.Spec.Cluster.Replicas {
 			short++
 		}

@@ -10,7 +10,7 @@ func (r *run) recomputes() bool {
 // again from the shard's version.
 func (r *run) opening(nodes map[string]*node) (sum uint64) {
 	if r.recomputes() {
-		s := &r.placement.Shards[0]
+		s := r.placement.Shards[0]
 		for _, m := range s.Members {
 			sum += r.reportOf(s, m, nodes).GetOpening()
 		}

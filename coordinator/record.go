@@ -57,6 +57,11 @@ type specRecord struct {
 	submission
 }
 
+// specOp stores a job's spec with its run and its submission.
+func (l *leader) specOp(e *entry, spec []byte) store.Op {
+	return store.Put(l.keys.spec(e.number), encode(specRecord{Run: e.run, Spec: spec, submission: e.submitted}))
+}
+
 // submission is what belongs to a job beside its settings.
 type submission struct {
 	// Keep asks for a checkpoint of the trained model. The job trains only once that can be written.

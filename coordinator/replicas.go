@@ -40,7 +40,7 @@ func (m member) wanted() bool { return m.Role == "" || m.Role == learning }
 func (m member) votes() bool  { return m.Role == "" || m.Role == leaving }
 
 // hosted returns the replica of the shard that a node is to host.
-func (s *shardPlacement) hosted(node string) (member, bool) {
+func (s shardPlacement) hosted(node string) (member, bool) {
 	i := slices.IndexFunc(s.Members, func(m member) bool { return m.Node == node && m.Role != lost })
 	if i < 0 {
 		return member{}, false
@@ -49,12 +49,12 @@ func (s *shardPlacement) hosted(node string) (member, bool) {
 }
 
 // changing reports whether the group is not what it is to be yet.
-func (s *shardPlacement) changing() bool {
+func (s shardPlacement) changing() bool {
 	return slices.ContainsFunc(s.Members, func(m member) bool { return m.Role != "" })
 }
 
 // reportOf is what a member's server reports of exactly this replica, or nil.
-func (r *run) reportOf(s *shardPlacement, m member, nodes map[string]*node) *proto.GroupReport {
+func (r *run) reportOf(s shardPlacement, m member, nodes map[string]*node) *proto.GroupReport {
 	n := nodes[m.Node]
 	if n == nil {
 		return nil
@@ -93,11 +93,11 @@ func (l *leader) moveReplicas(r *run, now time.Time) *write {
 	}
 	next.MapVersion++
 	w := l.setPlacement(r, next)
-	return w.and(&write{apply: func() {
+	return w.then(func() {
 		for _, n := range news {
 			l.log.Info("replicas change", "job", r.name, "change", n)
 		}
-	}})
+	})
 }
 
 // nextMove is the most urgent move of a replica. An avoided server gets one only if that is needed, and no other can take it.
@@ -125,12 +125,12 @@ func (l *leader) advance(r *run, s *shardPlacement, now time.Time) (news []strin
 	if !ok {
 		return nil
 	}
-	at := r.reportOf(s, led, l.nodes)
+	at := r.reportOf(*s, led, l.nodes)
 	if at == nil {
 		return nil
 	}
 	for i, m := range s.Members {
-		if m.Role == learning && r.caughtUp(s, m, r.reportOf(s, m, l.nodes), at.GetAppliedIndex(), now) {
+		if m.Role == learning && r.caughtUp(*s, m, r.reportOf(*s, m, l.nodes), at.GetAppliedIndex(), now) {
 			s.Members[i].Role = ""
 			news = append(news, fmt.Sprintf("shard %d: %s has caught up and becomes a voter", s.ID, m.Node))
 		}
@@ -163,7 +163,7 @@ func (l *leader) advance(r *run, s *shardPlacement, now time.Time) (news []strin
 
 // caughtUp judges a learner: within one round it must reach what the leader
 // had applied when the round began.
-func (r *run) caughtUp(s *shardPlacement, m member, g *proto.GroupReport, leader uint64, now time.Time) bool {
+func (r *run) caughtUp(s shardPlacement, m member, g *proto.GroupReport, leader uint64, now time.Time) bool {
 	rounds := r.shards[s.ID].rounds
 	if g == nil || g.GetError() != "" || !g.GetConfigured() || !g.GetHasData() {
 		return false
@@ -213,18 +213,13 @@ func (l *leader) placementNodes(r *run, now time.Time) []placement.Node {
 			}
 		}
 	}
-	var all []placement.Node
-	for _, name := range slices.Sorted(maps.Keys(nodes)) {
-		all = append(all, nodes[name])
-	}
-	return all
+	return slices.SortedFunc(maps.Values(nodes), func(a, b placement.Node) int { return strings.Compare(a.Name, b.Name) })
 }
 
 func (l *leader) placementShards(r *run, p *jobPlacement, now time.Time) []placement.Shard {
 	shards := make([]placement.Shard, len(p.Shards))
-	for i := range p.Shards {
-		s := &p.Shards[i]
-		shards[i].Led = (r.shards[s.ID].configured || r.ended()) && r.leaderOf(*s, l.nodes, now) != ""
+	for i, s := range p.Shards {
+		shards[i].Led = (r.shards[s.ID].configured || r.ended()) && r.leaderOf(s, l.nodes, now) != ""
 		for _, m := range s.Members {
 			if !m.wanted() {
 				shards[i].Former = append(shards[i].Former, m.Node)
@@ -257,9 +252,8 @@ func (l *leader) begin(s *shardPlacement, m placement.Move) string {
 func (l *leader) leaders(r *run, now time.Time) []string {
 	shards := make([]placement.Led, len(r.placement.Shards))
 	var seen []string
-	for i := range r.placement.Shards {
-		s := &r.placement.Shards[i]
-		shards[i].Leader = r.leaderOf(*s, l.nodes, now)
+	for i, s := range r.placement.Shards {
+		shards[i].Leader = r.leaderOf(s, l.nodes, now)
 		seen = append(seen, shards[i].Leader)
 		for _, m := range s.Members {
 			n := l.nodes[m.Node]

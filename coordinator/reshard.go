@@ -92,9 +92,8 @@ func (r *run) cut() *proto.CheckpointInfo {
 // them. Pruning looks only at those of the present generation.
 func (r *run) outdated(before []*proto.CheckpointInfo) (names []string) {
 	for generation := range r.position.Generation {
-		earlier := entry{name: r.name, run: r.entry.run, position: &position{Generation: generation}}
 		for _, c := range before {
-			name := checkpoint.Name(earlier.groupJob(), c.GetStep())
+			name := checkpoint.Name(r.jobOf(generation), c.GetStep())
 			kept := slices.ContainsFunc(r.position.status.GetCheckpoints(), func(k *proto.CheckpointInfo) bool { return k.GetLocation() == c.GetLocation() })
 			if !kept && c.GetLocation() == checkpoint.Join(r.job.Spec.Checkpoint.Dir, name) {
 				names = append(names, name)
@@ -157,9 +156,7 @@ func (l *leader) reshard(r *run, now time.Time) *write {
 	return l.withSpec(r, l.reform(r, now, originOf(from), then, func(p *position) {
 		outdated := r.job.Idle(r.rows(splitTrain))
 		p.status.Notices = slices.DeleteFunc(p.status.Notices, func(n *proto.Notice) bool { return slices.Contains(outdated, n.GetText()) })
-		for _, text := range next.Idle(r.rows(splitTrain)) {
-			p.status.Notices = append(p.status.Notices, &proto.Notice{Text: text})
-		}
+		p.status.Notices = append(p.status.Notices, noticesOf(next.Idle(r.rows(splitTrain))...)...)
 		s := p.status.Resharding
 		s.State, s.From, s.Step, s.Servers = proto.Resharding_STATE_FORMING, uint32(len(r.shards)), from.GetStep(), uint32(l.servers(r, now))
 	}), next)
@@ -220,7 +217,10 @@ func (l *leader) serversAwaited(r *run, now time.Time) int {
 	k := r.job.Spec.Cluster
 	switch {
 	case !r.reshardingIs(proto.Resharding_STATE_FORMING):
-		return l.serversNeeded(l.serversAsked(r.entry, now), now)
+		if l.makesDo(now) {
+			return l.serversAsked(r.entry, now)/2 + 1
+		}
+		return l.serversAsked(r.entry, now)
 	case r.reshard.forming.IsZero():
 		r.reshard.forming = now
 	case now.Sub(r.reshard.forming) > l.cfg.ReplaceAfter:

@@ -102,10 +102,10 @@ func (l *leader) want(e *entry, s *proto.Resharding, now time.Time) *write {
 	if l.follows(e) {
 		w = w.and(imported(l.follower.SetShards(int(s.GetTo()))))
 	}
-	return w.and(&write{apply: func() {
+	return w.then(func() {
 		if r := l.active(); r != nil && r.entry == e {
 			r.reshard.floor, r.reshard.failures = nil, 0
 		}
 		l.log.Info("the job is to be resharded", "job", e.name, "from", s.GetFrom(), "to", s.GetTo(), "why", s.GetWhy())
-	}})
+	})
 }

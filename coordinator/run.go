@@ -107,6 +107,8 @@ func newRun(l *leader, e *entry) (*run, error) {
 	r := &run{entry: e, job: j, lanes: task.NewLanes(j.Spec.Train.Lanes), usage: make(map[string]float64), unheard: maps.Clone(e.position.CPU)}
 	r.checkpoints = &checkpoints{leader: l, run: r, failure: e.position.status.GetCheckpointError()}
 	r.failures.of = map[string]failure{}
+	r.behind = map[string]time.Time{}
+	r.passes = firstPasses{byShape: map[string]*firstPass{}, shapes: map[string]string{}}
 	r.taken = time.Now()
 	if l != nil {
 		r.log = l.log
@@ -237,12 +239,15 @@ func (r *run) scored(split string) (lo, hi int64) {
 func (r *run) rows(split string) int64 { return r.position.rows(split) }
 
 func (p *position) rows(split string) int64 {
-	for _, s := range p.status.GetSplits() {
-		if s.GetSplit() == split && !s.GetSeen() {
-			return int64(s.GetRows())
-		}
+	if s := splitNamed(p.status.GetSplits(), split); !s.GetSeen() {
+		return int64(s.GetRows())
 	}
 	return 0
+}
+
+// splitNamed returns one of some splits, or nil.
+func splitNamed(splits []*proto.SplitInfo, name string) *proto.SplitInfo {
+	return findFirst(splits, func(s *proto.SplitInfo) bool { return s.GetSplit() == name })
 }
 
 // sequence is what the steps of the stage under way consist of. It is known once the data
@@ -312,12 +317,12 @@ func (r *run) noteGroups(n *node, nodes map[string]*node, now time.Time) {
 		if g.GetError() != "" {
 			from := r.position.Origin
 			own := from != nil && (!from.WarmStart || r.position.inFinalStage()) && from.DataDigest == "" // a checkpoint of this very job
-			if !r.placement.Formed && g.GetUnusable() && !(own && g.GetOutage()) && r.unusable(&r.placement.Shards[g.GetShard()], nodes) {
+			if !r.placement.Formed && g.GetUnusable() && !(own && g.GetOutage()) && r.unusable(r.placement.Shards[g.GetShard()], nodes) {
 				r.fail(!own, "%s: %s", n.name, g.GetError())
 			}
 			continue
 		}
-		at := &r.placement.Shards[g.GetShard()]
+		at := r.placement.Shards[g.GetShard()]
 		if m, ok := at.hosted(n.name); !ok || m.Replica != g.GetReplica() {
 			continue
 		}
@@ -338,13 +343,8 @@ func (r *run) noteGroups(n *node, nodes map[string]*node, now time.Time) {
 }
 
 // unusable reports whether so many replicas of a shard refuse its origin that it is not the fault of a server.
-func (r *run) unusable(s *shardPlacement, nodes map[string]*node) bool {
-	refusing := 0
-	for _, m := range s.Members {
-		if r.reportOf(s, m, nodes).GetUnusable() {
-			refusing++
-		}
-	}
+func (r *run) unusable(s shardPlacement, nodes map[string]*node) bool {
+	refusing := count(s.Members, func(m member) bool { return r.reportOf(s, m, nodes).GetUnusable() })
 	return 2*refusing >= len(s.Members)
 }
 
@@ -371,7 +371,7 @@ func (r *run) leaderOf(s shardPlacement, nodes map[string]*node, now time.Time) 
 		if n == nil || !n.alive(now) || !m.votes() {
 			continue
 		}
-		g := r.reportOf(&s, m, nodes)
+		g := r.reportOf(s, m, nodes)
 		if g == nil || g.GetError() != "" {
 			continue
 		}

@@ -75,16 +75,22 @@ func settlingOf(j *job.Job) table.Settling {
 		Uncounted: h.Uncounted, Counted: h.Counted, Step: h.Step, Batch: int64(t.BatchSize)}
 }
 
-// denseOf lists the tensors a shard holds, by their place in the layout, which
-// has the given number: the retrained model lacks the last ones of its supernet.
-func denseOf(s shard.ID, placed []shard.ID, most int) []int {
-	var held []int
-	for i, id := range placed[:min(len(placed), most)] {
-		if id == s {
-			held = append(held, i)
+// denseOf lists the tensors that a shard holds. The retrained model lacks the last ones of its supernet, which were placed too.
+func (r *run) denseOf(s shard.ID) (held []fsm.DenseTensor) {
+	for i, d := range r.layout.dense {
+		if i < len(r.placement.Dense) && r.placement.Dense[i] == s {
+			held = append(held, d)
 		}
 	}
 	return held
+}
+
+// denseIDs lists their ids.
+func (r *run) denseIDs(s shard.ID) (ids []uint32) {
+	for _, d := range r.denseOf(s) {
+		ids = append(ids, uint32(d.ID))
+	}
+	return ids
 }
 
 // schema is the initial entry of one shard's log: all tables, and the dense
@@ -98,7 +104,7 @@ func (r *run) schema(s shard.ID) *proto.Schema {
 		PreImages: r.job.PreImages(), PipelineDepth: r.job.Depth(), Async: r.job.Async(), Tables: r.layout.tables, Carry: r.layout.carry,
 		RoundRows: r.job.RoundsRows(),
 		ClipNorm:  r.job.Spec.Train.ClipNorm, NoiseScale: r.job.Spec.Train.NoiseScale, NoiseDense: r.layout.noise, Freeze: r.layout.freeze,
-		Budget: r.job.Spec.Budget.TrainingBytes(),
+		Budget: r.job.Spec.Budget.TrainingBytes(), Dense: r.denseOf(s),
 	}
 	if r.position.SearchModel == modelWinner {
 		w.Phase, w.Base, w.CarryDense = 1, r.position.Start, r.search.settings.RetrainFrom == job.FromSupernet
@@ -106,14 +112,11 @@ func (r *run) schema(s shard.ID) *proto.Schema {
 			w.Seed = random.Stream(w.Seed, random.Search, 1<<32, 0, 0)
 		}
 	}
-	for _, i := range denseOf(s, r.placement.Dense, len(r.layout.dense)) {
-		w.Dense = append(w.Dense, r.layout.dense[i])
-	}
 	r.layout.schemas[s] = &proto.Schema{Run: w.Run, Phase: w.Phase, Encoded: encode(w)}
 	return r.layout.schemas[s]
 }
 
-// encode returns the JSON of a schema or an optimizer, whose numbers are all finite.
+// encode returns the JSON of a value whose numbers are all finite.
 func encode(v any) []byte {
 	b, err := json.Marshal(v)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 
@@ -30,10 +31,7 @@ type searchRecord struct {
 func (s *searchRecord) encode() []byte {
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)
-	if err := json.NewEncoder(z).Encode(s); err != nil {
-		panic(fmt.Sprintf("coordinator: BUG: encode search: %v", err))
-	}
-	if err := z.Close(); err != nil {
+	if err := errors.Join(json.NewEncoder(z).Encode(s), z.Close()); err != nil {
 		panic(fmt.Sprintf("coordinator: BUG: encode search: %v", err))
 	}
 	s.size = b.Len()
@@ -78,10 +76,5 @@ func (s *widthSearch) resume(full *job.Job) error {
 // withRecord adds the storing of a search record to a write.
 func (s *widthSearch) withRecord(w *write, record *searchRecord) *write {
 	w.ops = append(w.ops, store.Put(s.leader.keys.search(s.run.number), record.encode()))
-	install := w.apply
-	w.apply = func() {
-		s.run.entry.record = record
-		install()
-	}
-	return w
+	return w.then(func() { s.run.record = record })
 }

@@ -36,12 +36,8 @@ func (s *widthSearch) nextCandidates() *evaluation {
 	most := int(min(togetherMax, max(16/sample, togetherBytes/(sample*rows*int64(len(r.job.Head().Outputs))))))
 	from := len(s.scored)
 	some := open[from:min(len(open), from+most)]
-	text, err := json.Marshal(s.trials.Request(some))
-	if err != nil {
-		panic(fmt.Sprintf("coordinator: BUG: encode candidates: %v", err))
-	}
 	n := blocks(rows)
-	found := &candidateScores{request: text, have: make([]uint64, n)}
+	found := &candidateScores{request: encode(s.trials.Request(some)), have: make([]uint64, n)}
 	for range some {
 		found.scores = append(found.scores, r.newCollector(len(some)))
 	}
@@ -93,10 +89,7 @@ func (s *widthSearch) next(now time.Time) *write {
 	record.Trials = s.trials.After(s.scored)
 	record.Passes += s.passes
 	w := l.setPosition(r.entry, now, func(p *position) { l.note(r, p, now) })
-	w = s.withRecord(w, &record)
-	install := w.apply
-	w.apply = func() {
-		install()
+	return s.withRecord(w, &record).then(func() {
 		if err := s.trials.Tell(s.scored); err != nil {
 			r.fail(false, "%v", err)
 		}
@@ -106,8 +99,7 @@ func (s *widthSearch) next(now time.Time) *write {
 			l.log.Info("generation is scored", "job", r.name, "generation", s.trials.Generation(), "candidates", len(open),
 				metric, value, "parameters", best.Parameters)
 		}
-	}
-	return w
+	})
 }
 
 // scoreOf returns the score of a candidate. A search that an earlier version began by the AUC goes on by it.

@@ -178,7 +178,7 @@ func (s *widthSearch) survey(now time.Time, keep func(p *position)) *write {
 	if !r.job.Spec.Search.KeepSupernet {
 		return s.leader.move(r, now, keep, stageSurveying.enter)
 	}
-	if _, ok := r.checkpoints.at(r.position.LastStep); !ok {
+	if r.checkpoints.at(r.position.LastStep) == nil {
 		return nil
 	}
 	return s.leader.move(r, now, keep, func(p *position) { p.pin(p.LastStep) }, stageSurveying.enter)
@@ -204,13 +204,11 @@ func (s *widthSearch) surveyed(now time.Time) *write {
 		return nil
 	}
 	record := &searchRecord{Survey: counts.all, CPUSeconds: map[string]float64{modelSupernet: r.cpuSeconds()}}
-	w := s.leader.move(r, now, stageSearching.enter)
-	w = s.withRecord(w, record)
-	return w.and(&write{apply: func() {
+	return s.withRecord(s.leader.move(r, now, stageSearching.enter), record).then(func() {
 		if err := s.resume(r.job); err != nil {
 			r.fail(false, "%v", err)
 		}
-	}})
+	})
 }
 
 // retrain forms the tables anew at the winner's widths. A winner that cannot be trained ends the job before it is

@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 
 	"github.com/fathom-train/fathom/compute/supernet/strategy"
@@ -36,11 +35,7 @@ func (s *widthSearch) report() []byte {
 		if c := r.pinned(func(step uint64) bool { return r.position.SearchModel == modelSupernet || step < r.position.Start }); c != nil {
 			report.Checkpoint = c.GetLocation()
 		}
-		text, err := json.Marshal(report)
-		if err != nil {
-			panic(fmt.Sprintf("coordinator: BUG: encode report: %v", err))
-		}
-		*t = toldAs{text, s.trials.Generation(), len(s.scored), r.phase()}
+		*t = toldAs{encode(report), s.trials.Generation(), len(s.scored), r.phase()}
 	}
 	return s.told.text
 }

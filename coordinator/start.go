@@ -2,8 +2,6 @@ package coordinator
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -115,11 +113,7 @@ func (l *leader) placeShards(r *run, now time.Time) *write {
 }
 
 func (l *leader) setPlacement(r *run, p *jobPlacement) *write {
-	b, err := json.Marshal(p)
-	if err != nil {
-		panic(fmt.Sprintf("coordinator: BUG: encode placement: %v", err))
-	}
-	return &write{of: r.entry, ops: []store.Op{store.Put(l.keys.placement(r.number), b)}, apply: func() {
+	return &write{of: r.entry, ops: []store.Op{store.Put(l.keys.placement(r.number), encode(p))}, apply: func() {
 		r.entry.placement = p
 		l.held = nil
 		l.log.Info("shards are placed", "job", r.name, "shards", len(p.Shards), "formed", p.Formed)
@@ -159,12 +153,7 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 			from.Location, agreed.GetDigest(), from.DataDigest, r.difference(workers[0]))
 		return nil
 	}
-	var train *proto.SplitInfo
-	for _, s := range agreed.GetSplits() {
-		if s.GetSplit() == splitTrain {
-			train = s
-		}
-	}
+	train := splitNamed(agreed.GetSplits(), splitTrain)
 	rows := train.GetRows()
 	if rows == 0 {
 		r.fail(true, "the training split has no rows")
@@ -242,13 +231,9 @@ func bounded(all []*proto.Notice) []*proto.Notice {
 // allFormed reports whether every group has its log on every member and a leader.
 func (r *run) allFormed(nodes map[string]*node, now time.Time) bool {
 	for i, s := range r.placement.Shards {
-		if !r.shards[i].configured || r.leaderOf(s, nodes, now) == "" {
+		unready := func(m member) bool { return !r.shards[i].ready[m.Node] }
+		if !r.shards[i].configured || r.leaderOf(s, nodes, now) == "" || slices.ContainsFunc(s.Members, unready) {
 			return false
-		}
-		for _, m := range s.Members {
-			if !r.shards[i].ready[m.Node] {
-				return false
-			}
 		}
 	}
 	return true

@@ -126,20 +126,17 @@ func (l *leader) does(r *run, now time.Time) string {
 	if s := l.frontier; s != nil && s.run == r {
 		return s.detail()
 	}
-	switch r.phase() {
-	case proto.Phase_PHASE_STARTING:
+	if r.phase() == proto.Phase_PHASE_STARTING {
 		return l.startDetail(r, now)
-	case proto.Phase_PHASE_TRAINING:
-		if wait := l.trainWait(r, now); wait != "" {
-			return wait
-		}
+	}
+	if wait := l.trainWait(r, now); wait != "" {
+		return wait
+	}
+	if r.phase() == proto.Phase_PHASE_TRAINING {
 		if r.step() >= r.position.LastStep {
 			return r.whereabouts() + ": compares the replicas"
 		}
 		return r.whereabouts() + r.placement.changes()
-	}
-	if wait := l.trainWait(r, now); wait != "" {
-		return wait
 	}
 	if wait := r.checkpoints.wait(); wait != "" {
 		return wait
@@ -152,14 +149,13 @@ func (l *leader) does(r *run, now time.Time) string {
 	}
 	e := r.evaluation
 	what := "scores the " + e.split + " split"
-	if e.split == job.SplitLearned {
-		what = "scores the training records"
-	}
-	if r.position.stage() == stageScoringServed {
+	switch {
+	case r.position.stage() == stageScoringServed:
 		what = "scores the new records with the earlier model"
-	}
-	if r.position.stage() == stageScoringFile {
+	case r.position.stage() == stageScoringFile:
 		what = "scores it before it trains on it"
+	case e.split == job.SplitLearned:
+		what = "scores the training records"
 	}
 	return fmt.Sprintf("%s: %s, %d%% scored", r.whereabouts(), what, 100*(e.blocks-e.share.Left())/max(1, e.blocks))
 }
@@ -215,18 +211,13 @@ func (l *leader) startDetail(r *run, now time.Time) string {
 	}
 	if r.position.Digest == "" {
 		workers := l.live(roleWorker, now)
-		inspecting := 0
-		for _, n := range workers {
-			if n.worker(r.id()).GetData().GetDigest() == "" {
-				inspecting++
-			}
-		}
+		done := count(workers, func(n *node) bool { return n.worker(r.id()).GetData().GetDigest() != "" })
 		if len(workers) == 0 {
 			waits = append(waits, "waits for a worker to join")
 		} else if shared := r.passes.detail(); shared != "" {
 			waits = append(waits, shared)
 		} else {
-			waits = append(waits, fmt.Sprintf("reads the data: %d of %d workers are done", len(workers)-inspecting, len(workers)))
+			waits = append(waits, fmt.Sprintf("reads the data: %d of %d workers are done", done, len(workers)))
 		}
 	}
 	if r.placement != nil && !r.placement.Formed {
@@ -252,12 +243,7 @@ func (l *leader) startDetail(r *run, now time.Time) string {
 
 // changes describes the replicas that are being replaced.
 func (p *jobPlacement) changes() string {
-	n := 0
-	for _, s := range p.Shards {
-		if s.changing() {
-			n++
-		}
-	}
+	n := count(p.Shards, shardPlacement.changing)
 	if n == 0 {
 		return ""
 	}
@@ -274,7 +260,7 @@ func (l *leader) trainWait(r *run, now time.Time) string {
 				continue
 			}
 			voters++
-			g := r.reportOf(&s, m, l.nodes)
+			g := r.reportOf(s, m, l.nodes)
 			switch {
 			case n == nil || !n.alive(now):
 				missing = append(missing, m.Node+" is gone")
@@ -305,13 +291,12 @@ func (l *leader) holds(node string, now time.Time) (replicas, leaders uint32) {
 	if r == nil || r.placement == nil {
 		return 0, 0
 	}
-	for i := range r.placement.Shards {
-		s := &r.placement.Shards[i]
+	for _, s := range r.placement.Shards {
 		if _, ok := s.hosted(node); !ok {
 			continue
 		}
 		replicas++
-		if r.leaderOf(*s, l.nodes, now) == node {
+		if r.leaderOf(s, l.nodes, now) == node {
 			leaders++
 		}
 	}

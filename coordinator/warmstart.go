@@ -202,26 +202,31 @@ func (p *position) inherit(from *origin) {
 func (r *run) notices(stage *job.Job, rows int64, data *proto.DataReport) []*proto.Notice {
 	// A restored job has the workers' notices already, from its checkpoint.
 	all := slices.DeleteFunc(slices.Clone(r.position.status.GetNotices()), func(n *proto.Notice) bool { return !strings.HasPrefix(n.GetText(), changePrefix) })
+	from := cmp.Or(r.position.Origin, &origin{})
+	var texts []string
 	for _, f := range stage.Spec.Data.Begun() {
-		if from := r.position.Origin; from != nil && f.Vectors.Frozen && cmp.Or(from.Frozen[f.Name], f.Vectors.Digest) != f.Vectors.Digest {
-			all = append(all, &proto.Notice{Text: changePrefix + "the frozen vectors of field " + f.Name + " have changed: they replace those that the network was trained with"})
+		if f.Vectors.Frozen && cmp.Or(from.Frozen[f.Name], f.Vectors.Digest) != f.Vectors.Digest {
+			texts = append(texts, changePrefix+"the frozen vectors of field "+f.Name+" have changed: they replace those that the network was trained with")
 		}
 	}
-	for _, name := range cmp.Or(r.position.Origin, &origin{}).Constants {
+	for _, name := range from.Constants {
 		if !slices.Contains(stage.Spec.Data.Constants(), name) {
-			all = append(all, &proto.Notice{Text: changePrefix + name + " was constant or empty so far, and is now fitted on the new data: the model begins to learn from it"})
+			texts = append(texts, changePrefix+name+" was constant or empty so far, and is now fitted on the new data: the model begins to learn from it")
 		}
 	}
-	if text := stage.EarlyEviction(rows); text != "" {
-		all = append(all, &proto.Notice{Text: text})
+	texts = append(texts, stage.EarlyEviction(rows), stage.NoFinalStage())
+	texts = append(texts, stage.Idle(rows)...)
+	return bounded(slices.Concat(all, noticesOf(texts...), data.GetNotices()))
+}
+
+// noticesOf returns a notice for each text that is not empty.
+func noticesOf(texts ...string) (all []*proto.Notice) {
+	for _, text := range texts {
+		if text != "" {
+			all = append(all, &proto.Notice{Text: text})
+		}
 	}
-	if text := stage.NoFinalStage(); text != "" {
-		all = append(all, &proto.Notice{Text: text})
-	}
-	for _, text := range stage.Idle(rows) {
-		all = append(all, &proto.Notice{Text: text})
-	}
-	return bounded(append(all, data.GetNotices()...))
+	return all
 }
 
 // restoreSource is what the groups begin from; nil: from new rows. A checkpoint of the job itself has
