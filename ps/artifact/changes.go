@@ -124,21 +124,16 @@ func writeTableChanges(ctx context.Context, dir string, since, to *tableFile) (c
 	if err != nil {
 		return c, err
 	}
-	gone, err := newKeyWriter(dir, to.schema)
-	if err != nil {
-		return c, errors.Join(err, rows.file.Close())
-	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, closed(rows.file), closed(gone.file))
+			err = errors.Join(err, closed(rows.file))
 		}
 	}()
+	var gone []shard.Key // whoever applies the changes holds them all, too
 	old := newCursor(since)
 	err = newCursor(to).each(func(k shard.Key, row []float32) error {
 		for ; old.ok && old.key < k; old.next() {
-			if err := gone.add(old.key); err != nil {
-				return err
-			}
+			gone = append(gone, old.key)
 		}
 		if old.ok && old.key == k {
 			same := sameBits(old.row, row)
@@ -150,7 +145,7 @@ func writeTableChanges(ctx context.Context, dir string, since, to *tableFile) (c
 		return rows.add(k, row)
 	})
 	for ; err == nil && old.ok; old.next() {
-		err = gone.add(old.key)
+		gone = append(gone, old.key)
 	}
 	if err = errors.Join(err, old.err); err != nil {
 		return c, err
@@ -159,8 +154,8 @@ func writeTableChanges(ctx context.Context, dir string, since, to *tableFile) (c
 	if err != nil {
 		return c, err
 	}
-	c = TableChanges{Rows: t.Rows, File: t.File, Gone: gone.rows}
-	c.GoneFile, err = gone.finish()
+	c = TableChanges{Rows: t.Rows, File: t.File, Gone: int64(len(gone))}
+	c.GoneFile, err = writeKeys(dir, to.schema, gone)
 	return c, err
 }
 

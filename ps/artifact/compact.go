@@ -51,18 +51,9 @@ func (a *Artifact) CompactModel() CompactModel {
 }
 
 // Write writes the artifact to dir, which must not exist.
-func (c CompactModel) Write(dir string) (m *Manifest, err error) {
-	err = inOneStep(dir, func(temporary string) error {
-		if err := c.Manifest.attach(context.Background(), temporary, c.Manifest.AttachedAt); err != nil {
-			return err
-		}
-		m, err = c.write(&writer{dir: temporary, about: c.Manifest.About, dense: c.Dense, int8: c.Int8})
-		return err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("write artifact %s: %w", dir, err)
-	}
-	return m, nil
+func (c CompactModel) Write(dir string) (*Manifest, error) {
+	w := &writer{about: c.Manifest.About, dense: c.Dense, int8: c.Int8}
+	return w.create(context.Background(), dir, func() (*Manifest, error) { return c.write(w) })
 }
 
 func (c CompactModel) write(w *writer) (m *Manifest, err error) {

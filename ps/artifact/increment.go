@@ -82,22 +82,13 @@ func (inc *increment) Read(ctx context.Context, i int, rows func(int, []shard.Ke
 }
 
 // layer makes the table whose changed rows were written one with all its layers.
-func (inc *increment) layer(dir string, at int, t *Table, precision string) error {
+func (inc *increment) layer(dir string, at int, t *Table, precision string) (err error) {
 	own := Layer{Rows: t.Rows, File: t.File}
-	if len(inc.gone[at]) > 0 {
-		w, err := newKeyWriter(dir, t.Schema)
-		if err != nil {
+	if gone := slices.Compact(slices.Sorted(slices.Values(inc.gone[at]))); len(gone) > 0 {
+		if own.GoneFile, err = writeKeys(dir, t.Schema, gone); err != nil {
 			return err
 		}
-		for _, k := range slices.Compact(slices.Sorted(slices.Values(inc.gone[at]))) {
-			if err := w.add(k); err != nil {
-				return errors.Join(err, w.file.Close())
-			}
-		}
-		if own.GoneFile, err = w.finish(); err != nil {
-			return errors.Join(err, closed(w.file))
-		}
-		own.Gone = w.rows
+		own.Gone = int64(len(gone))
 	}
 	t.Layers = append([]Layer{own}, inc.since.Tables[at].layers()...)
 	t.Layers[1].Model = inc.name

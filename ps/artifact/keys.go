@@ -2,6 +2,8 @@ package artifact
 
 import (
 	"fmt"
+	"io"
+	"slices"
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
@@ -20,52 +22,23 @@ func keySchema() *arrow.Schema {
 // keysAtOnce is how many keys a record batch of such a file has, all but the last.
 const keysAtOnce = batchBytes / 8
 
-// keyWriter writes a file of ascending keys.
-type keyWriter struct {
-	file  *summed
-	arrow *ipc.FileWriter
-	keys  []uint64
-	rows  int64
-}
-
-func newKeyWriter(dir string, s table.Schema) (*keyWriter, error) {
-	f, err := createSummed(dir, fmt.Sprintf("gone-%04d.arrow", s.ID))
-	if err != nil {
-		return nil, err
-	}
-	w := &keyWriter{file: f}
-	w.arrow, err = ipc.NewFileWriter(f, ipc.WithSchema(keySchema()))
-	return w, err
-}
-
-func (w *keyWriter) add(k shard.Key) error {
-	w.rows++
-	if w.keys = append(w.keys, uint64(k)); len(w.keys) == keysAtOnce {
-		return w.flush()
-	}
-	return nil
-}
-
-func (w *keyWriter) flush() error {
-	if len(w.keys) == 0 {
-		return nil
-	}
-	keys := array.NewUint64Data(uint64s(w.keys))
-	rec := array.NewRecord(keySchema(), []arrow.Array{keys}, int64(len(w.keys)))
-	defer rec.Release()
-	err := w.arrow.Write(rec)
-	w.keys = w.keys[:0]
-	return err
-}
-
-func (w *keyWriter) finish() (File, error) {
-	if err := w.flush(); err != nil {
-		return File{}, err
-	}
-	if err := w.arrow.Close(); err != nil {
-		return File{}, err
-	}
-	return w.file.finish()
+// writeKeys writes the ascending keys that have left a table.
+func writeKeys(dir string, s table.Schema, keys []shard.Key) (File, error) {
+	return createWith(dir, fmt.Sprintf("gone-%04d.arrow", s.ID), func(to io.Writer) error {
+		w, err := NewArrowFile(to, keySchema())
+		if err != nil {
+			return err
+		}
+		for some := range slices.Chunk(keys, keysAtOnce) {
+			rec := array.NewRecord(keySchema(), []arrow.Array{keyArray(some)}, int64(len(some)))
+			err := w.Write(rec)
+			rec.Release()
+			if err != nil {
+				return err
+			}
+		}
+		return w.Close()
+	})
 }
 
 // readKeys reads the keys that have left a table.

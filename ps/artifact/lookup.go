@@ -11,7 +11,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/array"
 
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/ps/table"
+	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -21,11 +21,6 @@ import (
 type columnFormat struct {
 	precision    string
 	width, bytes int // of a row
-}
-
-func formatOf(c table.Column, precision string) columnFormat {
-	precision = embedding.Stored(c.Name, precision)
-	return columnFormat{precision, c.Width, int(embedding.RowBytes(precision, c.Width))}
 }
 
 // storedRow is one row of the columns of a record batch.
@@ -49,7 +44,7 @@ func (t *tableFile) decode(dst []float32, row storedRow) {
 
 // buffersOf returns the bytes of the keys of a record batch, and those of each column.
 func buffersOf(rec arrow.Record) [][]byte {
-	buffers := [][]byte{arrow.Uint64Traits.CastToBytes(keysOf(rec))}
+	buffers := [][]byte{wire.Bytes(rec.Column(0).(*array.Uint64).Uint64Values())}
 	for _, c := range rec.Columns()[1:] {
 		var b []byte
 		switch v := c.(*array.FixedSizeList).ListValues().(type) {
@@ -133,11 +128,7 @@ func (t *tableFile) stored(i int, reused [][]byte) ([][]byte, error) {
 	if p.offsets == nil {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		rec, err := t.record(i)
-		if err != nil {
-			return nil, err
-		}
-		return buffersOf(rec), nil // the garbage collector frees it
+		return t.record(i)
 	}
 	buffers := append(reused[:0], t.mapped[p.offsets[0]:][:8*p.rows])
 	for _, offset := range p.offsets[1:] {

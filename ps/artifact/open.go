@@ -16,6 +16,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
 
+	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/table"
@@ -228,7 +229,8 @@ func (t *tableFile) open(allowlist *bucket.Allowlist, dir string, l Layer, lazil
 
 func (t *tableFile) makeFormats() {
 	for _, c := range t.schema.Columns {
-		t.formats = append(t.formats, formatOf(c, t.precision))
+		precision := embedding.Stored(c.Name, t.precision)
+		t.formats = append(t.formats, columnFormat{precision, c.Width, int(embedding.RowBytes(precision, c.Width))})
 	}
 }
 
@@ -273,7 +275,7 @@ func (t *tableFile) index(rows int64) (err error) {
 // locate returns the keys of the next record batch, and its place.
 func (t *tableFile) locate(i int, spy *lastRead) (keys []byte, p batchPlace, err error) {
 	spy.header = nil
-	rec, err := t.record(i)
+	buffers, err := t.record(i)
 	if errors.Is(err, errUsual) {
 		p = t.places[i-1].movedTo(spy.offset + int64(len(spy.header)))
 		keys = make([]byte, 8*p.rows)
@@ -283,8 +285,7 @@ func (t *tableFile) locate(i int, spy *lastRead) (keys []byte, p batchPlace, err
 	if err != nil {
 		return nil, p, err
 	}
-	buffers := buffersOf(rec) // the garbage collector frees it
-	return buffers[0], spy.place(int(rec.NumRows()), buffers), nil
+	return buffers[0], spy.place(len(buffers[0])/8, buffers), nil
 }
 
 // recovered turns a panic of the Arrow library into an error: a corrupt file must
@@ -301,10 +302,8 @@ type rowBatch struct {
 	values []float32 // [keys, width]
 }
 
-func keysOf(rec arrow.Record) []uint64 { return rec.Column(0).(*array.Uint64).Uint64Values() }
-
-// record reads a record batch as it is stored, with as many weights in every column as it has rows.
-func (t *tableFile) record(i int) (arrow.Record, error) {
+// record reads the buffers of a record batch as it is stored, with as many weights in every column as it has rows.
+func (t *tableFile) record(i int) ([][]byte, error) {
 	rec, err := t.reader.RecordAt(i)
 	if err != nil {
 		return nil, damaged("record batch %d: %w", i, err)
@@ -316,7 +315,7 @@ func (t *tableFile) record(i int) (arrow.Record, error) {
 			return nil, damaged("record batch %d: %d values of column %q, want %d", i, got, column.Name, want)
 		}
 	}
-	return rec, nil
+	return buffersOf(rec), nil // the garbage collector frees it
 }
 
 // load is stored for whoever reads all of a batch, and valid until the next call. It does not use the mapping, which
@@ -324,11 +323,7 @@ func (t *tableFile) record(i int) (arrow.Record, error) {
 func (t *tableFile) load(i int) ([][]byte, error) {
 	p := t.places[i]
 	if p.offsets == nil {
-		rec, err := t.record(i)
-		if err != nil {
-			return nil, err
-		}
-		return buffersOf(rec), nil
+		return t.record(i)
 	}
 	body, err := t.readBody(p)
 	if err != nil {

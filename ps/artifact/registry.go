@@ -334,11 +334,7 @@ func readName(ctx context.Context, place, file string) (string, error) {
 
 // readSmall reads the first bytes of a file of a store.
 func readSmall(ctx context.Context, place, file string, most int64) ([]byte, error) {
-	b, err := checkpoint.Open(ctx, place)
-	if err != nil {
-		return nil, err
-	}
-	r, err := b.Open(ctx, file)
+	r, err := checkpoint.OpenAt(ctx, place, file)
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/ps/table"
+	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -129,7 +130,7 @@ type tableWriter struct {
 	arrow     *ipc.FileWriter
 	most      int
 	rows      int64
-	keys      []uint64
+	keys      []shard.Key
 	last      shard.Key
 	values    [][]float32 // by column
 	// index is nil if the file is to have none, however large it is.
@@ -158,7 +159,7 @@ func (w *tableWriter) add(k shard.Key, row []float32) error {
 	}
 	w.last = k
 	w.rows++
-	w.keys = append(w.keys, uint64(k))
+	w.keys = append(w.keys, k)
 	for i := range w.values {
 		width := w.schema.Columns[i].Width
 		w.values[i], row = append(w.values[i], row[:width]...), row[width:]
@@ -169,9 +170,10 @@ func (w *tableWriter) add(k shard.Key, row []float32) error {
 	return nil
 }
 
-// uint64s are numbers without nulls as Arrow holds them; they are not copied.
-func uint64s(v []uint64) arrow.ArrayData {
-	return array.NewData(arrow.PrimitiveTypes.Uint64, len(v), []*memory.Buffer{nil, memory.NewBufferBytes(arrow.Uint64Traits.CastToBytes(v))}, nil, 0, 0)
+// keyArray is keys without nulls as Arrow holds them; they are not copied.
+func keyArray(keys []shard.Key) arrow.Array {
+	buffers := []*memory.Buffer{nil, memory.NewBufferBytes(wire.Bytes(keys))}
+	return array.NewUint64Data(array.NewData(arrow.PrimitiveTypes.Uint64, len(keys), buffers, nil, 0, 0))
 }
 
 // flush writes a record batch.
@@ -180,7 +182,7 @@ func (w *tableWriter) flush() error {
 	if n == 0 {
 		return nil
 	}
-	columns := []arrow.Array{array.NewUint64Data(uint64s(w.keys))}
+	columns := []arrow.Array{keyArray(w.keys)}
 	schema := arrowSchema(w.schema, w.precision)
 	for i, v := range w.values {
 		c := w.schema.Columns[i]

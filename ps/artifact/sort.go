@@ -3,7 +3,6 @@ package artifact
 import (
 	"bufio"
 	"cmp"
-	"container/heap"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -162,7 +161,7 @@ func (s *sorter) finish(f func(k shard.Key, row []float32) error) error {
 }
 
 func (s *sorter) merge(f func(k shard.Key, row []float32) error) error {
-	var m merge
+	var runs []*run // by the key that they are at
 	for _, file := range s.runs {
 		if _, err := file.Seek(0, io.SeekStart); err != nil {
 			return fmt.Errorf("sort rows: %w", err)
@@ -171,21 +170,24 @@ func (s *sorter) merge(f func(k shard.Key, row []float32) error) error {
 		if err := r.next(); err != nil {
 			return fmt.Errorf("sort rows: %w", err)
 		}
-		m = append(m, r)
+		runs = append(runs, r)
 	}
-	heap.Init(&m)
-	for len(m) > 0 {
-		r := m[0]
+	byKey := func(a, b *run) int { return cmp.Compare(a.key, b.key) }
+	slices.SortFunc(runs, byKey)
+	for len(runs) > 0 {
+		r := runs[0]
 		if err := f(r.key, r.row); err != nil {
 			return err
 		}
 		switch err := r.next(); {
 		case err == io.EOF:
-			heap.Pop(&m)
+			runs = runs[1:]
 		case err != nil:
 			return fmt.Errorf("sort rows: %w", err)
 		default:
-			heap.Fix(&m, 0)
+			at, _ := slices.BinarySearchFunc(runs[1:], r, byKey)
+			copy(runs, runs[1:1+at])
+			runs[at] = r
 		}
 	}
 	return nil
@@ -216,22 +218,4 @@ func (r *run) next() error {
 	r.key = shard.Key(binary.LittleEndian.Uint64(r.raw))
 	copy(arrow.Float32Traits.CastToBytes(r.row), r.raw[8:])
 	return nil
-}
-
-// merge is a heap of files by the key they are at.
-type merge []*run
-
-func (m merge) Len() int           { return len(m) }
-func (m merge) Less(i, j int) bool { return m[i].key < m[j].key }
-func (m merge) Swap(i, j int)      { m[i], m[j] = m[j], m[i] }
-
-// Push implements heap.Interface.
-func (m *merge) Push(x any) { *m = append(*m, x.(*run)) }
-
-// Pop implements heap.Interface.
-func (m *merge) Pop() any {
-	old := *m
-	r := old[len(old)-1]
-	*m = old[:len(old)-1]
-	return r
 }

@@ -45,11 +45,7 @@ func OpenUnread(ctx context.Context, location string, keep Keeper) (*Artifact, e
 }
 
 func fetchVerified(ctx context.Context, location string, f File, to io.Writer) error {
-	b, err := checkpoint.Open(ctx, location)
-	if err != nil {
-		return err
-	}
-	from, err := b.Open(ctx, f.Name)
+	from, err := checkpoint.OpenAt(ctx, location, f.Name)
 	if err != nil {
 		return err
 	}

@@ -69,13 +69,19 @@ func Write(ctx context.Context, dir string, about About, src Source) (*Manifest,
 	return write(ctx, dir, about, src, sortMemory)
 }
 
-func write(ctx context.Context, dir string, about About, src Source, memory int64) (m *Manifest, err error) {
+func write(ctx context.Context, dir string, about About, src Source, memory int64) (*Manifest, error) {
+	w := &writer{about: about, dense: make([][]float32, len(about.Tensors)), memory: memory}
+	return w.create(ctx, dir, func() (*Manifest, error) { return w.write(ctx, src) })
+}
+
+// create makes the directory of an artifact in one step, with the attached files and those that fill writes.
+func (w *writer) create(ctx context.Context, dir string, fill func() (*Manifest, error)) (m *Manifest, err error) {
 	err = inOneStep(dir, func(temporary string) error {
-		if err := about.attach(ctx, temporary, about.AttachedAt); err != nil {
+		if err := w.about.attach(ctx, temporary, w.about.AttachedAt); err != nil {
 			return err
 		}
-		w := &writer{dir: temporary, about: about, dense: make([][]float32, len(about.Tensors)), memory: memory}
-		m, err = w.write(ctx, src)
+		w.dir = temporary
+		m, err = fill()
 		return errors.Join(err, w.close())
 	})
 	if err != nil {

@@ -54,6 +54,15 @@ func With(ctx context.Context, location string, f func(Bucket) error) error {
 	return f(b)
 }
 
+// OpenAt is Bucket.Open for the bucket at a location.
+func OpenAt(ctx context.Context, location, name string) (io.ReadCloser, error) {
+	b, err := Open(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	return b.Open(ctx, name)
+}
+
 // Modified returns when a file below a location was last written.
 func Modified(ctx context.Context, location, name string) (time.Time, error) {
 	b, err := Open(ctx, location)
@@ -125,11 +134,7 @@ func Split(location string, n int) (above, name string) {
 
 // ReadFile returns the contents of a file at a location. If there is no such file, the error is fs.ErrNotExist.
 func ReadFile(ctx context.Context, location, name string) ([]byte, error) {
-	b, err := Open(ctx, location)
-	if err != nil {
-		return nil, err
-	}
-	r, err := b.Open(ctx, name)
+	r, err := OpenAt(ctx, location, name)
 	if err != nil {
 		return nil, err
 	}
