@@ -78,19 +78,16 @@ func (c *capturer) capture(ctx context.Context, o *proto.CheckpointOrder) *proto
 	}
 	defer view.Release()
 	view.SpillTo(replica.SpillDir(c.hosted.server.cfg.DataDir))
-	file, err := c.hosted.writeShard(ctx, o, view)
-	if errors.Is(err, fsm.ErrOpenLanes) {
+	var err error
+	switch r.File, err = c.hosted.writeShard(ctx, o, view); {
+	case errors.Is(err, fsm.ErrOpenLanes):
 		r.Missed = true
-		return r
-	}
-	if err != nil {
+	case err != nil:
 		if ctx.Err() == nil {
 			c.hosted.server.cfg.Logger.Error("checkpoint not written", "group", c.hosted.name, "step", o.GetStep(), "error", err)
 		}
 		r.Error = err.Error()
-		return r
 	}
-	r.File = file
 	return r
 }
 
@@ -110,38 +107,22 @@ func (h *hostedGroup) writeShard(ctx context.Context, o *proto.CheckpointOrder, 
 		write, since = view.WriteCheckpoint, ""
 	}
 	err = checkpoint.CreateSized(ctx, b, name, view.Bytes(), func(w io.Writer) (err error) {
-		far := &progress{hosted: h, id: o.GetId(), size: view.Bytes()}
-		written, err = write(io.MultiWriter(untilDone{ctx, w}, sum, far))
+		written, err = write(&progress{ctx: ctx, to: io.MultiWriter(w, sum), hosted: h, id: o.GetId(), size: view.Bytes()})
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	file := &proto.CheckpointFile{Name: name, Bytes: uint64(written.Bytes), Sha256: sum.sum(), Rows: written.Rows, Since: since}
-	for _, p := range written.Parts {
-		file.Parts = append(file.Parts, p[:])
-	}
-	return file, nil
-}
-
-// untilDone is a writer that fails once its context has ended.
-type untilDone struct {
-	ctx context.Context
-	w   io.Writer
-}
-
-func (u untilDone) Write(p []byte) (int, error) {
-	if err := u.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return u.w.Write(p)
+	return &proto.CheckpointFile{Name: name, Bytes: uint64(written.Bytes), Sha256: sum.sum(), Rows: written.Rows, Since: since, Parts: partsOf(written.Parts)}, nil
 }
 
 // progressEvery is after how many bytes a server knows anew how far a checkpoint is.
 const progressEvery = 16 << 20
 
-// progress counts what is written of a checkpoint, for the next report to the coordinator.
+// progress counts what is written of a checkpoint, for the next report to the coordinator. It fails once ctx has ended.
 type progress struct {
+	ctx           context.Context
+	to            io.Writer
 	hosted        *hostedGroup
 	id            string // of the order
 	size          uint64 // about
@@ -149,14 +130,18 @@ type progress struct {
 }
 
 func (p *progress) Write(b []byte) (int, error) {
-	p.written += uint64(len(b))
+	if err := p.ctx.Err(); err != nil {
+		return 0, err
+	}
+	n, err := p.to.Write(b)
+	p.written += uint64(n)
 	if p.written-p.told >= progressEvery {
 		p.told = p.written
 		p.hosted.mu.Lock()
 		p.hosted.checkpoint = &proto.CheckpointReport{Id: p.id, Written: p.written, Size: p.size}
 		p.hosted.mu.Unlock()
 	}
-	return len(b), nil
+	return n, err
 }
 
 // setCheckpoint makes known how far the ordered checkpoint is.

@@ -107,12 +107,6 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// dialOptions are those of the connections to the coordinators.
-func (c Config) dialOptions() []grpc.DialOption {
-	secure := grpc.WithTransportCredentials(c.Identity.Dialer(identity.Coordinator))
-	return append([]grpc.DialOption{secure}, c.DialOptions...)
-}
-
 // domainBytesMax is the longest name of a host or a zone that coordinators accept.
 const domainBytesMax = 253
 

@@ -56,7 +56,7 @@ type hashLog struct {
 // openHashes opens the log and finds where it ends.
 func openHashes(dir string) (*hashLog, error) {
 	l := &hashLog{dir: dir}
-	f, err := os.OpenFile(filepath.Join(dir, hashesName), os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := os.OpenFile(filepath.Join(dir, hashesName), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open state hashes: %w", err)
 	}
@@ -65,9 +65,6 @@ func openHashes(dir string) (*hashLog, error) {
 		return true
 	})
 	if err := f.Truncate(l.size); err != nil {
-		return nil, errors.Join(fmt.Errorf("open state hashes: %w", err), f.Close())
-	}
-	if _, err := f.Seek(l.size, io.SeekStart); err != nil {
 		return nil, errors.Join(fmt.Errorf("open state hashes: %w", err), f.Close())
 	}
 	l.file = f
@@ -279,13 +276,17 @@ func (v *service) Hashes(_ context.Context, req *proto.HashesRequest) (*proto.Ha
 			var found []fsm.VersionHash
 			found, err = h.hashes.read(state, req.GetFirst(), int(min(req.GetMost(), hashesReply)))
 			for _, f := range found {
-				w := &proto.VersionHash{Version: f.Version}
-				for _, p := range f.Parts {
-					w.Parts = append(w.Parts, p[:])
-				}
-				reply.Versions = append(reply.Versions, w)
+				reply.Versions = append(reply.Versions, &proto.VersionHash{Version: f.Version, Parts: partsOf(f.Parts)})
 			}
 		})
 		return reply, err
 	})
+}
+
+// partsOf returns hashes as messages have them.
+func partsOf(hashes [][16]byte) (parts [][]byte) {
+	for _, h := range hashes {
+		parts = append(parts, h[:])
+	}
+	return parts
 }

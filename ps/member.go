@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -168,10 +166,7 @@ func (s *Server) setAside(o *proto.GroupOrder) error {
 		return err
 	}
 	for _, path := range append(found, first) {
-		if path == own {
-			continue
-		}
-		if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Stat(path); path == own || errors.Is(err, os.ErrNotExist) {
 			continue
 		}
 		if err := s.moveAside(path); err != nil {
@@ -196,8 +191,7 @@ func (s *Server) moveAside(path string) error {
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(kept, func(a, b os.DirEntry) int { return strings.Compare(b.Name(), a.Name()) })
-	for _, old := range kept[min(asideMax, len(kept)):] {
+	for _, old := range kept[:max(0, len(kept)-asideMax)] {
 		if err := os.RemoveAll(filepath.Join(root, old.Name())); err != nil {
 			return err
 		}

@@ -16,23 +16,23 @@ const relayLook = 200 * time.Millisecond
 // agree on one server.
 type relayService struct {
 	proto.UnimplementedRelayServer
-	shards *service
+	server *Server
 }
 
 // led returns the group of a request, and an error unless this server leads it.
 func (v *relayService) led(req *proto.RelayRequest) (*hostedGroup, error) {
-	h, g, err := v.shards.server.replicaOf(groupKey{req.GetRun(), req.GetShard()})
+	h, g, err := v.server.replicaOf(groupKey{req.GetRun(), req.GetShard()})
 	if err != nil {
 		return h, err
 	}
 	if _, leads := g.Leader(); !leads {
-		return h, refuse(proto.Reason_REASON_NOT_LEADER, "%s does not lead shard %d", v.shards.server.cfg.Node, req.GetShard())
+		return h, refuse(proto.Reason_REASON_NOT_LEADER, "%s does not lead shard %d", v.server.cfg.Node, req.GetShard())
 	}
 	return h, nil
 }
 
 func (v *relayService) Offer(_ context.Context, req *proto.RelayRequest) (reply *proto.RelayReply, err error) {
-	s := v.shards.server
+	s := v.server
 	h, err := v.led(req)
 	if err == nil {
 		reply, err = h.relay.Offer(req)
@@ -48,7 +48,7 @@ func (v *relayService) Offer(_ context.Context, req *proto.RelayRequest) (reply 
 }
 
 func (v *relayService) Take(ctx context.Context, req *proto.RelayRequest) (reply *proto.RelayReply, err error) {
-	s := v.shards.server
+	s := v.server
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.PullWait)
 	defer cancel()
 	for reply == nil {

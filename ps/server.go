@@ -91,7 +91,8 @@ func New(cfg Config) (*Server, error) {
 	if err := cfg.Identity.CheckHost(cfg.Advertise); err != nil {
 		return nil, errors.Join(err, mux.Close(), unlock())
 	}
-	session := control.NewSession(cfg.Coordinators, cfg.Logger, cfg.dialOptions()...)
+	secure := grpc.WithTransportCredentials(cfg.Identity.Dialer(identity.Coordinator))
+	session := control.NewSession(cfg.Coordinators, cfg.Logger, append([]grpc.DialOption{secure}, cfg.DialOptions...)...)
 	session.RunRemoteTasks(cfg.RemoteTasks)
 	s := &Server{
 		cfg: cfg, mux: mux, unlock: unlock,
@@ -131,9 +132,8 @@ func New(cfg Config) (*Server, error) {
 		options = append(options, grpc.Creds(identity.Handshaken(replica.Unwrap)))
 	}
 	s.grpc = grpc.NewServer(append(options, cfg.ServerOptions...)...)
-	shards := &service{server: s}
-	proto.RegisterParameterServerServer(s.grpc, shards)
-	proto.RegisterRelayServer(s.grpc, &relayService{shards: shards})
+	proto.RegisterParameterServerServer(s.grpc, &service{server: s})
+	proto.RegisterRelayServer(s.grpc, &relayService{server: s})
 	return s, nil
 }
 
@@ -186,14 +186,9 @@ func (s *Server) Run(ctx context.Context) error {
 
 // stopServing lets requests under way finish, for a while.
 func (s *Server) stopServing() {
-	done := make(chan struct{})
-	go func() { s.grpc.GracefulStop(); close(done) }()
-	select {
-	case <-done:
-	case <-time.After(stopTimeout):
-		s.grpc.Stop()
-		<-done
-	}
+	limit := time.AfterFunc(stopTimeout, s.grpc.Stop)
+	defer limit.Stop()
+	s.grpc.GracefulStop()
 }
 
 // shut closes the groups, the port and the directory.

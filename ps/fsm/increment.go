@@ -217,8 +217,7 @@ func (ch *chain) current(p checkpointPart) ([]byte, error) {
 			ch.block = append(ch.block, row...)
 			continue
 		}
-		old, _ := floatsOf(row[8:8+4*from.RowFloats()], from.RowFloats()) // the length is right
-		to.Continue(converted, from, old)
+		to.Continue(converted, from, storedRow(from, row))
 		ch.block = append(append(ch.block, row[:8]...), wire.Bytes(converted)...)
 	}
 	return ch.block, nil

@@ -101,11 +101,10 @@ func (builder *WarmStartBuilder) Add(c *CheckpointReader, factors []table.Factor
 		}
 		return builder.rows(to, from, p, block, c.step())
 	}
-	return c.contents(factors, rows,
-		func(t DenseTensor, data []float32) error {
-			builder.AddTensor(t, data)
-			return nil
-		})
+	return c.contents(factors, rows, func(t DenseTensor, data []float32) error {
+		builder.AddTensor(t, data)
+		return nil
+	})
 }
 
 // counts takes over a block of the values that wait for a row in a table with the schema of. waiting knows how they are stored.
@@ -132,10 +131,7 @@ func (builder *WarmStartBuilder) rows(to, from *table.Table, p Projection, block
 		if !builder.keys.Contains(k) {
 			continue
 		}
-		row, err := floatsOf(stored[8:8+4*from.RowFloats()], from.RowFloats())
-		if err != nil {
-			return err
-		}
+		row := storedRow(from, stored)
 		if builder.sieve == nil || builder.sieve.Passes(to, k, from.Frequency(row, step)) {
 			keys, rows = append(keys, k), append(rows, from.Whole(row)...)
 		}
@@ -311,15 +307,11 @@ func sharedColumns(from, to table.Schema) (all []sharedColumn) {
 	for i, old := range from.Columns {
 		for j, now := range to.Columns {
 			if old.Name == now.Name {
-				all = append(all, sharedColumn{i, j, at, SameOptimizer(old, now), averageSlots(old.Optimizer, old.Width), old.Optimizer.RowWise != now.Optimizer.RowWise})
+				slots := old.Width == now.Width && old.Optimizer.Name == now.Optimizer.Name // they mean the same in both
+				all = append(all, sharedColumn{i, j, at, slots, averageSlots(old.Optimizer, old.Width), old.Optimizer.RowWise != now.Optimizer.RowWise})
 			}
 		}
 		at += old.Width
 	}
 	return all
-}
-
-// SameOptimizer reports whether the slots of a column mean the same in another one.
-func SameOptimizer(a, b table.Column) bool {
-	return a.Width == b.Width && a.Optimizer.Name == b.Optimizer.Name
 }

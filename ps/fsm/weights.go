@@ -65,16 +65,11 @@ func (c *CheckpointReader) contents(factors []table.Factor, rows func(which int,
 		if err != nil {
 			return err
 		}
-		switch p.kind {
-		case blockDense:
-			v, err := floatsOf(p.body, len(p.body)/4)
-			if err != nil {
-				return err
-			}
+		if p.kind == blockDense {
+			v, _ := floatsOf(p.body, len(p.body)/4) // next has checked the length
 			tensors[p.which] = append(tensors[p.which], v...)
-			continue
-		case blockRows:
-		default:
+		}
+		if p.kind != blockRows {
 			continue
 		}
 		if p.which < which {
