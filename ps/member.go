@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/ps/replica"
 )
 
@@ -66,30 +67,18 @@ func lost(err error) bool {
 // lead makes of the group what the order says while this replica leads it: who
 // its members are, and who leads. It ends with ctx.
 func (h *hostedGroup) lead(ctx context.Context, g *replica.Group) {
-	for {
+	for ctx.Err() == nil {
 		again, err := h.steerOnce(ctx, g)
-		news := h.troubles.note("the group does not follow its order yet", err)
-		var retry <-chan time.Time
+		if h.troubles.note("the group does not follow its order yet", err) && ctx.Err() == nil {
+			h.server.cfg.Logger.Warn("group does not follow its order yet", "group", h.name, "error", err)
+		}
 		switch {
-		case err != nil && ctx.Err() == nil:
-			if news {
-				h.server.cfg.Logger.Warn("group does not follow its order yet", "group", h.name, "error", err)
-			}
-			retry = time.After(steerPause)
-		case again && ctx.Err() == nil:
-			continue
-		}
-		select {
-		case <-h.steer:
-		case <-retry:
-		case <-ctx.Done():
-			return
-		}
-		if retry != nil { // a failed attempt is not repeated at once by news
+		case err != nil: // a failed attempt is not repeated at once by news
+			ctxtime.Sleep(ctx, steerPause)
+		case !again:
 			select {
-			case <-retry:
+			case <-h.steer:
 			case <-ctx.Done():
-				return
 			}
 		}
 	}

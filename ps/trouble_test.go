@@ -1,10 +1,12 @@
 package ps
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -87,4 +89,27 @@ func TestConfiguredShardForgetsItsTrouble(t *testing.T) {
 	all.mu.Unlock()
 	step(2)
 	eventually(t, "the shard waits for nothing", func() bool { return nodes[0].group(0).GetWaiting() == "" })
+}
+
+// A leader that has failed to follow its order tries again, also if nothing wakes it.
+func TestLeaderSteersAgainWithoutNews(t *testing.T) {
+	t.Parallel()
+	nodes, members := runCluster(t, 1)
+	nodes[0].obey(1, order(0, true, members...))
+	leaderOf(t, nodes, 0)
+	g, err := nodes[0].server.lookup(groupKey{testRun, 0}).replica()
+	if err != nil {
+		t.Fatal(err)
+	}
+	impossible := order(0, true, members...)
+	impossible.Leader = "nobody"
+	h := &hostedGroup{server: nodes[0].server, order: impossible} // the host loop does not know it
+	ctx, cancel := context.WithCancel(t.Context())
+	var led sync.WaitGroup
+	defer led.Wait()
+	defer cancel()
+	led.Go(func() { h.lead(ctx, g) })
+	eventually(t, "the order cannot be followed", func() bool { return h.troubles.waiting() != "" })
+	h.give(order(0, true, members...))
+	eventually(t, "the trouble is over", func() bool { return h.troubles.waiting() == "" })
 }
