@@ -16,41 +16,21 @@ import (
 // adapter is raft's view of the state machine. Raft calls Apply, ApplyBatch,
 // Snapshot and Restore from one goroutine.
 type adapter struct {
+	group   *Group
 	state   *fsm.State
 	metrics *Metrics
-	// commands is the log, for readCommands.
-	commands raft.LogStore
-	// dir is Config.Dir.
-	dir string
-	// restore is Config.Load.
-	restore func(*fsm.State, io.Reader) error
 	// bytes counts the commands applied since the last snapshot began.
 	bytes atomic.Int64
 	// restores counts snapshots installed since the last entry was applied.
 	restores atomic.Int64
-	// onApplied and onRestored tell the group's watcher; they never block.
-	onApplied, onRestored func()
-	// onCommitted learns the newest entry that is committed, before it is applied.
-	// It never blocks.
-	onCommitted func(index uint64)
-	// onEntry is Config.OnApply.
-	onEntry func(index, term uint64, data []byte)
-	// onConfiguration learns of a change of members that is committed.
-	onConfiguration func(index uint64, c raft.Configuration)
-	// onSnapshot learns the size of a snapshot that was written.
-	onSnapshot func(bytes int64)
 	// pace slows the writing of a snapshot down; done is called at its end.
 	pace func(sink raft.SnapshotSink) (w io.Writer, done func())
-	// leads reports whether this replica leads now.
-	leads func() bool
-	// onBroken learns why a snapshot could not be loaded, or a command not be read.
-	onBroken func(error)
 
 	// beforeLoad, of tests, is called before a snapshot is read.
 	beforeLoad func()
 
 	loaders sync.WaitGroup
-	stopped atomic.Bool
+	stopped atomic.Bool // ends a load under way
 
 	// mu guards what follows, and serialises applies.
 	mu   sync.Mutex
@@ -61,6 +41,16 @@ type adapter struct {
 
 var _ raft.BatchingFSM = (*adapter)(nil)
 
+// leads reports whether this replica leads now.
+func (a *adapter) leads() bool {
+	select {
+	case <-a.group.ready:
+		return a.group.raft.State() == raft.Leader
+	default:
+		return false // raft is just starting
+	}
+}
+
 // Apply applies one committed command; the answer is a fsm.Result.
 func (a *adapter) Apply(l *raft.Log) any { return a.ApplyBatch([]*raft.Log{l})[0] }
 
@@ -68,9 +58,9 @@ func (a *adapter) Apply(l *raft.Log) any { return a.ApplyBatch([]*raft.Log{l})[0
 // they wait, and the answers are of type queued.
 func (a *adapter) ApplyBatch(logs []*raft.Log) []any {
 	start := time.Now()
-	a.onCommitted(logs[len(logs)-1].Index)
+	a.group.trans.onCommitted(logs[len(logs)-1].Index)
 	results := make([]any, len(logs))
-	err := readCommands(a.commands, logs)
+	err := readCommands(a.group.store, logs)
 	a.mu.Lock()
 	if err != nil {
 		a.giveUp(err)
@@ -80,10 +70,10 @@ func (a *adapter) ApplyBatch(logs []*raft.Log) []any {
 		a.awaitLoad()
 	}
 	for i, l := range logs {
-		a.onEntry(l.Index, l.Term, l.Data)
+		a.group.cfg.OnApply(l.Index, l.Term, l.Data)
 		switch {
 		case l.Type == raft.LogConfiguration:
-			a.onConfiguration(l.Index, raft.DecodeConfiguration(l.Data))
+			a.group.setConfiguration(l.Index, raft.DecodeConfiguration(l.Data))
 		case a.broken:
 			results[i] = queued{}
 		case a.load != nil:
@@ -97,7 +87,7 @@ func (a *adapter) ApplyBatch(logs []*raft.Log) []any {
 	a.mu.Unlock()
 	a.restores.Store(0)
 	a.metrics.ApplySeconds.Add(time.Since(start).Seconds())
-	a.onApplied()
+	a.group.poke()
 	return results
 }
 
@@ -105,7 +95,7 @@ func (a *adapter) ApplyBatch(logs []*raft.Log) []any {
 func (a *adapter) giveUp(err error) {
 	a.broken = true
 	if !a.stopped.Load() {
-		a.onBroken(err)
+		a.group.failWhenReady(err)
 	}
 }
 
@@ -155,7 +145,7 @@ func (a *adapter) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, errNotLoaded
 	}
 	view := a.state.View()
-	view.SpillTo(SpillDir(a.dir))
+	view.SpillTo(SpillDir(a.group.cfg.Dir))
 	return &frozen{adapter: a, view: view, bytes: a.bytes.Load()}, nil
 }
 
@@ -165,7 +155,7 @@ func (a *adapter) Snapshot() (raft.FSMSnapshot, error) {
 func (a *adapter) Restore(r io.ReadCloser) error {
 	a.restores.Add(1)
 	a.metrics.Restores.Inc()
-	a.onRestored()
+	a.group.poke()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	f := snapshotFileOf(r)
@@ -174,9 +164,9 @@ func (a *adapter) Restore(r io.ReadCloser) error {
 			a.awaitLoad()
 		}
 		defer r.Close()
-		return a.restore(a.state, r)
+		return a.group.cfg.Load(a.state, r)
 	}
-	f.keep()
+	f.kept.Store(true)
 	if a.load != nil {
 		a.load.supersede(f)
 		return nil
@@ -208,7 +198,7 @@ func (f *frozen) Persist(sink raft.SnapshotSink) error {
 	}
 	f.adapter.bytes.Add(-f.bytes)
 	f.adapter.metrics.Snapshots.Inc()
-	f.adapter.onSnapshot(n)
+	f.adapter.group.snaps.size.Store(n)
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/fathom-train/fathom/ps/fsm"
@@ -46,6 +47,12 @@ const (
 
 // ID is the name by which raft knows the replica.
 func (m Member) ID() string { return onWire(m.Node, m.Replica) }
+
+// voter is the replica as raft knows it. Its number travels with the address: the connection
+// is refused when another replica than this one is served there by now.
+func (m Member) voter() raft.Server {
+	return raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(m.ID()), Address: raft.ServerAddress(onWire(m.Address, m.Replica))}
+}
 
 // replicaMark stands before the number of a replica, in raft's names, in
 // addresses and in the name of a group on the wire.

@@ -47,8 +47,6 @@ const (
 	dataMax = 256 << 20
 )
 
-var answerHeadSize = binary.Size(answerHead{})
-
 // appendFixed appends a struct of numbers.
 func appendFixed(b []byte, v any) []byte {
 	b, err := binary.Append(b, binary.LittleEndian, v)
@@ -183,12 +181,8 @@ func appendAnswer(b []byte, a *raft.AppendEntriesResponse, failed error) []byte 
 
 // readAnswer reads an answer into a, or returns the error that the follower had.
 func readAnswer(r io.Reader, a *raft.AppendEntriesResponse) error {
-	b := make([]byte, answerHeadSize)
-	if _, err := io.ReadFull(r, b); err != nil {
-		return err
-	}
 	var h answerHead
-	if _, err := binary.Decode(b, binary.LittleEndian, &h); err != nil {
+	if err := binary.Read(r, binary.LittleEndian, &h); err != nil {
 		return err
 	}
 	if h.Error > headMax {

@@ -39,6 +39,7 @@ const shutdownTimeout = 10 * time.Second
 // Group is one replica of one shard.
 type Group struct {
 	cfg     Config
+	id      raft.ServerID // of this replica
 	raft    *raft.Raft
 	trans   *transport
 	store   *store
@@ -150,6 +151,7 @@ func Open(cfg Config, mux *Mux) (*Group, error) {
 func newGroup(cfg Config) *Group {
 	g := &Group{
 		cfg:     cfg,
+		id:      raft.ServerID(cfg.self().ID()),
 		state:   fsm.New(),
 		bytes:   semaphore.NewWeighted(cfg.OutstandingBytes),
 		entries: semaphore.NewWeighted(cfg.OutstandingEntries),
@@ -167,25 +169,11 @@ func newGroup(cfg Config) *Group {
 	g.hurrying = new(atomic.Int32)
 	g.life, g.end = context.WithCancel(context.Background())
 	g.adapter = &adapter{
-		state: g.state, metrics: cfg.Metrics, dir: cfg.Dir, restore: cfg.Load,
-		onApplied: g.poke, onRestored: g.poke,
-		onCommitted:     func(index uint64) { g.trans.onCommitted(index) },
-		onEntry:         cfg.OnApply,
-		onConfiguration: g.setConfiguration,
+		group: g, state: g.state, metrics: cfg.Metrics,
 		pace: func(sink raft.SnapshotSink) (io.Writer, func()) {
 			sync, done := g.snaps.syncer(sink)
 			return &pacedWriter{w: sink, sync: sync, stop: g.life.Done(), hurrying: g.hurrying}, done
 		},
-		leads: func() bool {
-			select {
-			case <-g.ready:
-				return g.raft.State() == raft.Leader
-			default:
-				return false // raft is just starting
-			}
-		},
-		onBroken:   g.failWhenReady,
-		onSnapshot: func(n int64) { g.snaps.size.Store(n) },
 	}
 	g.SetMembers(cfg.Members)
 	return g
@@ -196,9 +184,7 @@ func newGroup(cfg Config) *Group {
 func (g *Group) SetMembers(members []Member) {
 	peers := make(map[raft.ServerID]raft.ServerAddress, len(members))
 	for _, m := range members {
-		// The number travels with the address: the connection is refused when
-		// another replica than this one is served there by now.
-		peers[raft.ServerID(m.ID())] = raft.ServerAddress(onWire(m.Address, m.Replica))
+		peers[m.voter().ID] = m.voter().Address
 	}
 	g.peersMu.Lock()
 	g.plan = slices.Clone(members)
@@ -260,7 +246,7 @@ func (g *Group) fail(err error) {
 		return
 	}
 	g.end()
-	g.adapter.stop()
+	g.adapter.stopped.Store(true)
 	if errors.Is(err, ErrDamaged) {
 		g.cfg.Metrics.CRCErrors.Inc()
 	}
@@ -318,7 +304,7 @@ func (g *Group) close() error {
 	}
 	closeTransport(g.trans)
 	g.watchers.Wait()
-	g.adapter.wait() // it reads the log
+	g.adapter.loaders.Wait() // it reads the log
 	err := g.store.Close()
 	g.inUse.Lock()
 	g.gone = true

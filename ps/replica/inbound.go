@@ -111,7 +111,6 @@ func (b *inbound) ask(rpc raft.RPC) (answer raft.RPCResponse, ok bool) {
 	switch q := rpc.Command.(type) {
 	case *raft.InstallSnapshotRequest:
 		if !b.has(q) {
-			answer, ok = b.pass(rpc)
 			break
 		}
 		answer, ok = b.pass(raft.RPC{Command: heartbeat(q)})
@@ -121,13 +120,12 @@ func (b *inbound) ask(rpc raft.RPC) (answer raft.RPCResponse, ok bool) {
 		// An error is of the connection, on which nobody waits for the answer then.
 		_, _ = io.Copy(io.Discard, rpc.Reader)
 		b.held.onOverlap(q.LastLogIndex)
+		return answer, ok
 	case *raft.AppendEntriesRequest:
 		b.firstCommit.CompareAndSwap(0, q.LeaderCommitIndex)
 		rpc.Command = b.trim(q)
-		answer, ok = b.pass(rpc)
 	case *raft.TimeoutNowRequest:
 		b.invitation.Store(&invitation{from: string(q.ID), term: b.term() + 1})
-		answer, ok = b.pass(rpc)
 	case *raft.RequestVoteRequest:
 		// A candidate is judged by its log. Raft refuses one that is no voter in
 		// the replica's own configuration: the replica may be behind, and two that
@@ -141,17 +139,15 @@ func (b *inbound) ask(rpc raft.RPC) (answer raft.RPCResponse, ok bool) {
 		if a, is := answer.Response.(*raft.RequestVoteResponse); is && !a.Granted {
 			b.held.onRefused(q)
 		}
+		return answer, ok
 	case *raft.RequestPreVoteRequest:
 		if v := b.held.voter(q.ID); v != nil {
 			named := *q
 			named.ID = v // raft looks at nothing but whether it is a voter
 			rpc.Command = &named
 		}
-		answer, ok = b.pass(rpc)
-	default:
-		answer, ok = b.pass(rpc)
 	}
-	return answer, ok
+	return b.pass(rpc)
 }
 
 // pass gives a message to raft and returns its answer, unless raft stops.
@@ -237,10 +233,7 @@ func (g *Group) voter(id []byte) (found []byte) {
 	case <-g.life.Done():
 		return nil
 	}
-	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
+	for _, s := range g.voters() {
 		if string(s.ID) == string(id) {
 			return id
 		}

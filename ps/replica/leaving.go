@@ -62,10 +62,9 @@ func (g *Group) changePending() bool {
 
 // leaves reports whether the log's newest configuration lacks this replica; others are its voters.
 func (g *Group) leaves() (others []raft.Server, leaves bool) {
-	self := g.cfg.self().ID()
 	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
 		switch {
-		case string(s.ID) == self:
+		case s.ID == g.id:
 			return nil, false
 		case s.Suffrage == raft.Voter:
 			others = append(others, s)

@@ -74,7 +74,7 @@ func (a *adapter) finish(load *loading, f *snapshotFile) {
 		if a.beforeLoad != nil {
 			a.beforeLoad()
 		}
-		err = a.restore(a.state, readUntil{f, &a.stopped})
+		err = a.group.cfg.Load(a.state, readUntil{f, &a.stopped})
 		f.release()
 		a.mu.Lock()
 		if f, load.next = load.next, nil; f != nil {
@@ -92,19 +92,15 @@ func (a *adapter) finish(load *loading, f *snapshotFile) {
 	}
 	a.bytes.Store(0)
 	for _, l := range load.backlog {
-		if err := readCommands(a.commands, []*raft.Log{l}); err != nil {
+		if err := readCommands(a.group.store, []*raft.Log{l}); err != nil {
 			a.giveUp(err)
 			return
 		}
 		a.apply(l)
 		l.Data = nil
 	}
-	a.onApplied()
+	a.group.poke()
 }
-
-// stop ends a load under way; wait returns when it has ended.
-func (a *adapter) stop() { a.stopped.Store(true) }
-func (a *adapter) wait() { a.loaders.Wait() }
 
 // readUntil reads until it is told to stop.
 type readUntil struct {
@@ -125,8 +121,6 @@ type snapshotFile struct {
 	path string
 	kept atomic.Bool
 }
-
-func (f *snapshotFile) keep() { f.kept.Store(true) }
 
 // Close closes it unless it is kept.
 func (f *snapshotFile) Close() error {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -58,18 +59,14 @@ type change struct {
 	member Member
 }
 
-type changeKind uint8
+type changeKind string
 
 const (
-	nothing changeKind = iota
-	addLearner
-	promote
-	remove
+	nothing    changeKind = ""
+	addLearner changeKind = "add as learner"
+	promote    changeKind = "make a voter"
+	remove     changeKind = "remove"
 )
-
-func (k changeKind) String() string {
-	return [...]string{"nothing", "add as learner", "make a voter", "remove"}[k]
-}
 
 // nextChange returns the one change that is due. It only touches replicas that
 // the plan names: one it does not know may be of a newer plan. self is removed
@@ -120,10 +117,7 @@ func nextChange(have raft.Configuration, plan []Member, self string) change {
 // SetMembers was given, and reports whether there was one to make. Only the
 // leader does it; the steps wait for each other, so majorities always overlap.
 func (g *Group) Reconfigure(ctx context.Context) (changed bool, err error) {
-	if err := g.Err(); err != nil {
-		return false, err
-	}
-	if err := g.refuseFollower(); err != nil {
+	if err := cmp.Or(g.Err(), g.refuseFollower()); err != nil {
 		return false, err
 	}
 	// One that is not committed yet is obeyed already. Only this method changes
@@ -132,7 +126,7 @@ func (g *Group) Reconfigure(ctx context.Context) (changed bool, err error) {
 	g.peersMu.RLock()
 	c := nextChange(have, g.plan, g.cfg.self().ID())
 	g.peersMu.RUnlock()
-	id, addr := raft.ServerID(c.member.ID()), raft.ServerAddress(onWire(c.member.Address, c.member.Replica))
+	id, addr := c.member.voter().ID, c.member.voter().Address
 	if c.kind == nothing {
 		return false, nil
 	}
@@ -164,7 +158,7 @@ func (g *Group) Reconfigure(ctx context.Context) (changed bool, err error) {
 	if err != nil {
 		return true, fmt.Errorf("group %s: %s %s: %w", g.cfg.Group, c.kind, id, err)
 	}
-	g.cfg.Logger.Info("group changed", "group", g.cfg.Group, "change", c.kind.String(), "replica", string(id))
+	g.cfg.Logger.Info("group changed", "group", g.cfg.Group, "change", string(c.kind), "replica", string(id))
 	return true, nil
 }
 
@@ -182,15 +176,12 @@ const (
 // deadlock when it is interrupted (hashicorp/raft #696): if the candidate does
 // not win, this replica goes on leading or another election follows.
 func (g *Group) HandOver(ctx context.Context, node string) error {
-	if err := g.Err(); err != nil {
+	if err := cmp.Or(g.Err(), g.refuseFollower()); err != nil {
 		return err
 	}
-	if err := g.refuseFollower(); err != nil {
-		return err
-	}
-	voters := slices.DeleteFunc(slices.Clone(g.raft.GetConfiguration().Configuration().Servers), func(s raft.Server) bool {
+	voters := slices.DeleteFunc(g.voters(), func(s raft.Server) bool {
 		on := nodeOf(string(s.ID))
-		return s.Suffrage != raft.Voter || on == g.cfg.Node || node != "" && on != node
+		return on == g.cfg.Node || node != "" && on != node
 	})
 	// A candidate that is behind would not win, and there would be no leader until
 	// the next election: it must not even begin to hold up proposals.
@@ -236,17 +227,8 @@ func (g *Group) behind(ctx context.Context, s raft.Server) (entries uint64, err 
 	ctx, cancel := context.WithTimeout(ctx, g.cfg.Heartbeat/2)
 	defer cancel()
 	var reply raft.AppendEntriesResponse
-	asked := make(chan error, 1)
-	go func() {
-		asked <- g.trans.AppendEntries(s.ID, s.Address, &raft.AppendEntriesRequest{RPCHeader: g.header(), Term: term,
-			PrevLogEntry: last, PrevLogTerm: lastTerm}, &reply)
-	}()
-	select {
-	case err = <-asked:
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	switch {
+	req := &raft.AppendEntriesRequest{RPCHeader: g.header(), Term: term, PrevLogEntry: last, PrevLogTerm: lastTerm}
+	switch err := within(ctx, func() error { return g.trans.AppendEntries(s.ID, s.Address, req, &reply) }); {
 	case err != nil:
 		return 0, fmt.Errorf("ask %s for the end of its log: %w", s.ID, err)
 	case reply.Success:
@@ -255,53 +237,59 @@ func (g *Group) behind(ctx context.Context, s raft.Server) (entries uint64, err 
 	return max(1, last-min(last, reply.LastLog)), nil
 }
 
+// within waits for a message to be answered, but not beyond ctx.
+func within(ctx context.Context, send func() error) error {
+	sent := make(chan error, 1)
+	go func() { sent <- send() }()
+	select {
+	case err := <-sent:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 func (g *Group) handTo(ctx context.Context, s raft.Server) error {
 	if err := g.awaitCaughtUp(ctx, s); err != nil {
 		return err
 	}
-	self := raft.ServerID(g.cfg.self().ID())
-	sent := make(chan error, 1)
-	go func() { sent <- g.trans.TimeoutNow(s.ID, s.Address, g.timeoutNow(), new(raft.TimeoutNowResponse)) }()
-	select {
-	case err := <-sent:
-		if err != nil {
-			return err
-		}
-	case <-ctx.Done():
-		return ctx.Err()
+	invite := func() error { return g.trans.TimeoutNow(s.ID, s.Address, g.timeoutNow(), new(raft.TimeoutNowResponse)) }
+	if err := within(ctx, invite); err != nil {
+		return err
 	}
-	limit := time.After(g.cfg.Heartbeat)
-	look := time.Tick(handOverLook)
-	for {
-		if _, id := g.raft.LeaderWithID(); g.raft.State() != raft.Leader && id != "" && id != self {
-			return nil
+	return g.poll(ctx, g.cfg.Heartbeat, func() (again bool, err error) {
+		if _, id := g.raft.LeaderWithID(); g.raft.State() != raft.Leader && id != "" && id != g.id {
+			return false, nil
 		}
-		select {
-		case <-look:
-		case <-limit:
-			return fmt.Errorf("%s was not elected", s.ID)
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-g.life.Done():
-			return g.Err()
-		}
-	}
+		return true, fmt.Errorf("%s was not elected", s.ID)
+	})
 }
 
 // awaitCaughtUp waits until a voter has the whole log, while nothing new is
 // accepted.
 func (g *Group) awaitCaughtUp(ctx context.Context, s raft.Server) error {
-	limit := time.After(g.cfg.Heartbeat / 2)
-	look := time.Tick(handOverLook)
-	for {
+	return g.poll(ctx, g.cfg.Heartbeat/2, func() (again bool, err error) {
 		behind, err := g.behind(ctx, s)
 		if behind == 0 || err != nil {
+			return false, err
+		}
+		return true, fmt.Errorf("%s is %d entries behind", s.ID, behind)
+	})
+}
+
+// poll repeats a look while it asks for that and the time is not up, and returns its last error.
+func (g *Group) poll(ctx context.Context, most time.Duration, look func() (again bool, err error)) error {
+	limit := time.After(most)
+	tick := time.Tick(handOverLook)
+	for {
+		again, err := look()
+		if !again {
 			return err
 		}
 		select {
-		case <-look:
+		case <-tick:
 		case <-limit:
-			return fmt.Errorf("%s is %d entries behind", s.ID, behind)
+			return err
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-g.life.Done():

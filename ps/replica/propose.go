@@ -32,10 +32,7 @@ type proposal struct {
 // when some commands may be applied and others not: the same commands must
 // then be proposed again, here or at the new leader.
 func (g *Group) Propose(ctx context.Context, cmds [][]byte) ([]fsm.Result, error) {
-	if err := g.Err(); err != nil {
-		return nil, err
-	}
-	if err := g.refuseFollower(); err != nil {
+	if err := cmp.Or(g.Err(), g.refuseFollower()); err != nil {
 		return nil, err
 	}
 	select {
@@ -72,11 +69,7 @@ func (g *Group) Propose(ctx context.Context, cmds [][]byte) ([]fsm.Result, error
 	case c := <-collected:
 		return c.results, g.outcome(errors.Join(c.err, submitErr), len(c.results))
 	case <-ctx.Done():
-		cause := ctx.Err()
-		if err := g.Err(); err != nil {
-			cause = err
-		}
-		return nil, fmt.Errorf("propose to %s: %w: %w", g.cfg.Group, cause, ErrUnknown)
+		return nil, fmt.Errorf("propose to %s: %w: %w", g.cfg.Group, cmp.Or(g.Err(), ctx.Err()), ErrUnknown)
 	}
 }
 
@@ -173,7 +166,7 @@ func (g *Group) refuseFollower() error {
 
 func (g *Group) notLeader() error {
 	_, id := g.raft.LeaderWithID()
-	if string(id) == g.cfg.self().ID() {
+	if id == g.id {
 		id = "" // stepping down or not quite elected
 	}
 	return &NotLeaderError{Leader: nodeOf(string(id))}

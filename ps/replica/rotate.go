@@ -128,19 +128,11 @@ func (t *closedTail) followed(dir string, meta types.MetaStore, segmentBytes int
 
 // wipe makes zeros of what a file holds from a place on.
 func wipe(f types.WritableFile, from int64) error {
-	b, zeros := make([]byte, settlePiece), make([]byte, settlePiece)
-	for {
-		n, err := f.ReadAt(b, from)
-		if err != nil && !errors.Is(err, io.EOF) {
-			return err
+	zeros := make([]byte, settlePiece)
+	return rewrite(f, from, func(piece []byte) []byte {
+		if bytes.Equal(piece, zeros[:len(piece)]) {
+			return nil
 		}
-		if !bytes.Equal(b[:n], zeros[:n]) {
-			if _, err := f.WriteAt(zeros[:n], from); err != nil {
-				return err
-			}
-		}
-		if from += int64(n); err != nil {
-			return f.Sync()
-		}
-	}
+		return zeros[:len(piece)]
+	})
 }

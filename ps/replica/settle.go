@@ -51,14 +51,19 @@ const settlePiece = 1 << 20
 // settle writes what a file holds to where it is, and syncs it. Zeros are what a
 // segment has where nothing was written yet.
 func settle(f types.WritableFile) error {
+	return rewrite(f, 0, func(piece []byte) []byte { return bytes.TrimRight(piece, "\x00") })
+}
+
+// rewrite writes over each piece of a file from a place on what with makes of it, if anything, and syncs the file.
+func rewrite(f types.WritableFile, at int64, with func(piece []byte) []byte) error {
 	b := make([]byte, settlePiece)
-	for at := int64(0); ; {
+	for {
 		n, err := f.ReadAt(b, at)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return err
 		}
-		if used := len(bytes.TrimRight(b[:n], "\x00")); used > 0 {
-			if _, err := f.WriteAt(b[:used], at); err != nil {
+		if piece := with(b[:n]); len(piece) > 0 {
+			if _, err := f.WriteAt(piece, at); err != nil {
 				return err
 			}
 		}

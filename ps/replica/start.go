@@ -23,8 +23,8 @@ func (g *Group) start(d Disk, trans *transport) (err error) {
 			}
 			err = errors.Join(err, g.store.Close(), trans.Close())
 			g.end()
-			g.adapter.stop()
-			g.adapter.wait()
+			g.adapter.stopped.Store(true)
+			g.adapter.loaders.Wait()
 			g.state.Close()
 		}
 	}()
@@ -51,7 +51,7 @@ func (g *Group) start(d Disk, trans *transport) (err error) {
 	}
 	conf := g.raftConfig()
 	logs := &recent{LogStore: g.store, most: g.cfg.CachedEntries, applied: trans.committed.Load}
-	trans.commands, g.adapter.commands = g.store, g.store
+	trans.commands = g.store
 	formed, err := g.form(conf, logs)
 	if err != nil {
 		return err
@@ -122,9 +122,7 @@ func (g *Group) form(conf *raft.Config, logs raft.LogStore) (formed bool, err er
 	}
 	var voters raft.Configuration
 	for _, m := range g.cfg.Members {
-		voters.Servers = append(voters.Servers, raft.Server{
-			Suffrage: raft.Voter, ID: raft.ServerID(m.ID()), Address: raft.ServerAddress(onWire(m.Address, m.Replica)),
-		})
+		voters.Servers = append(voters.Servers, m.voter())
 	}
 	if g.cfg.Seed != nil {
 		return true, g.seed(voters)
@@ -164,7 +162,7 @@ func (g *Group) seed(voters raft.Configuration) error {
 
 func (g *Group) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
-	c.LocalID = raft.ServerID(g.cfg.self().ID())
+	c.LocalID = g.id
 	c.HeartbeatTimeout, c.ElectionTimeout = g.cfg.Heartbeat, g.cfg.Heartbeat
 	// No answer relies on the lease: reads name their version and writes need a
 	// quorum. So a leader on a busy machine is not made to step down before its

@@ -97,15 +97,12 @@ func (l *layer) connect(to raft.ServerAddress, first byte, timeout time.Duration
 // listens there, or who does closes the connection because he does not serve the
 // replica, as a process that has just been started again.
 func (l *layer) absent(at raft.ServerAddress, wait time.Duration) bool {
-	conn, err := l.Dial(at, wait)
+	t, err := l.connect(at, raftByte, wait)
 	if err != nil {
 		return errors.Is(err, syscall.ECONNREFUSED)
 	}
-	defer conn.Close()
-	// Not by way of tracked, which would report the end of this one, too.
-	if t, ok := conn.(*tracked); ok {
-		conn = t.Conn
-	}
+	defer t.Close()
+	conn := t.Conn // not by way of tracked, which would report the end of this one, too
 	if err := conn.SetReadDeadline(time.Now().Add(wait)); err != nil {
 		return false
 	}

@@ -122,19 +122,18 @@ func (g *Group) lastEntry() (index, term uint64, ok bool) {
 	return index, l.Term, true
 }
 
+// voters returns those of the log's newest configuration, which need not be committed.
+func (g *Group) voters() []raft.Server {
+	servers := slices.Clone(g.raft.GetConfiguration().Configuration().Servers)
+	return slices.DeleteFunc(servers, func(s raft.Server) bool { return s.Suffrage != raft.Voter })
+}
+
 // votersBefore counts the voters that stand before this replica when some do not
 // count, and reports whether it is one itself.
 func (g *Group) votersBefore(without ...raft.ServerID) (before int, votes bool) {
-	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
-		switch {
-		case s.Suffrage != raft.Voter || slices.Contains(without, s.ID):
-		case s.ID == raft.ServerID(g.cfg.self().ID()):
-			return before, true
-		default:
-			before++
-		}
-	}
-	return 0, false
+	counted := slices.DeleteFunc(g.voters(), func(s raft.Server) bool { return slices.Contains(without, s.ID) })
+	before = slices.IndexFunc(counted, func(s raft.Server) bool { return s.ID == g.id })
+	return before, before >= 0
 }
 
 // absent reports whether a replica's process is gone for certain.
@@ -145,11 +144,8 @@ func (g *Group) absent(id raft.ServerID) bool {
 
 // alone reports whether this replica is the only voter, by the log: an order may not name the others.
 func (g *Group) alone() bool {
-	others := slices.ContainsFunc(g.raft.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
-		return s.Suffrage == raft.Voter && s.ID != raft.ServerID(g.cfg.self().ID())
-	})
-	_, votes := g.votersBefore()
-	return votes && !others
+	voters := g.voters()
+	return len(voters) == 1 && voters[0].ID == g.id
 }
 
 // standFirst makes the first voter of a new group stand for election once the others have had
@@ -181,6 +177,5 @@ func (g *Group) timeoutNow() *raft.TimeoutNowRequest {
 
 // header is that of this replica's messages.
 func (g *Group) header() raft.RPCHeader {
-	self := raft.ServerID(g.cfg.self().ID())
-	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self), Addr: g.trans.EncodePeer(self, g.trans.LocalAddr())}
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.id), Addr: g.trans.EncodePeer(g.id, g.trans.LocalAddr())}
 }

@@ -40,7 +40,7 @@ func (g *Group) watchLeader() {
 			g.lead(leads)
 			g.cfg.OnChange()
 		case <-g.observed:
-			if _, id := g.raft.LeaderWithID(); id != "" && string(id) != g.cfg.self().ID() {
+			if _, id := g.raft.LeaderWithID(); id != "" && id != g.id {
 				g.wasLed.Store(true)
 			}
 			g.cfg.OnChange()
