@@ -24,7 +24,8 @@ func (f *follower) readJob() (err error) {
 // jobOf is the job of a link: the one that is followed, on its files, from the model before, which lies at from.
 func (f *follower) jobOf(l, head *chain.Link, from string, files named) (*job.Job, error) {
 	learned, quiet := splitQuiet(l.Files, head != nil && f.job.Spec.Data.Events != nil)
-	in := job.Input{Name: f.jobName(l), Data: trainingOn(learned), Unlearned: quiet, Steady: f.updates(l) != nil, Accepts: l.Accepts}
+	in := job.Input{Name: f.jobName(l), Unlearned: quiet, Steady: f.updates(l) != nil, Accepts: l.Accepts}
+	in.Data.Train = chain.Names(learned)
 	in.Unshared = !l.SharedOptimizer
 	if files.snapshot != nil {
 		in.Data.Train = files.patterns
@@ -33,7 +34,7 @@ func (f *follower) jobOf(l, head *chain.Link, from string, files named) (*job.Jo
 	}
 	if l.Since > 0 {
 		late := slices.DeleteFunc(slices.Clone(learned), func(file chain.File) bool { return file.Newest >= l.Since })
-		in.Window = job.Since(f.job.TimeColumn(), l.Since, trainingOn(late).Train)
+		in.Window = job.Since(f.job.TimeColumn(), l.Since, chain.Names(late))
 	}
 	if head != nil {
 		in.Model = from
@@ -56,11 +57,4 @@ func (f *follower) nextJob(purpose job.Purpose, in job.Input) (*job.Job, error) 
 		return nil, err
 	}
 	return next.Job()
-}
-
-func trainingOn(files []chain.File) (d job.Data) {
-	for _, file := range files {
-		d.Train = append(d.Train, file.Name)
-	}
-	return d
 }

@@ -41,7 +41,7 @@ func followedDigests(c pinnedCase) *pinned {
 	p.add("update", j, err)
 	j, err = f.jobOf(&chain.Link{Number: 2, Files: files}, head, "/models/checkpoints/1", named{})
 	p.add("unsteady", j, err)
-	j, err = f.freshJob(head, named{patterns: trainingOn(files).Train}, job.LabelShift{})
+	j, err = f.freshJob(head, named{patterns: chain.Names(files)}, job.LabelShift{})
 	p.add("retraining", j, err)
 	return p
 }

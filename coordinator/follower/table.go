@@ -42,7 +42,7 @@ type named struct {
 }
 
 func (m *Manager) nameFiles(ctx context.Context, f *follower, files []chain.File) (n named, err error) {
-	n.patterns = trainingOn(files).Train
+	n.patterns = chain.Names(files)
 	if chain.FitOneJob(files) || len(files) == 1 {
 		return n, nil
 	}

@@ -180,7 +180,7 @@ func (w *tracedWorld) Review(_ context.Context, _ string, _ *job.Job, periods []
 		return nil, checkpoint.ErrNone
 	}
 	for _, p := range periods {
-		names := trainingOn(p).Train
+		names := chain.Names(p)
 		finding := w.findingOf(names)
 		if w.verdictOf(names[0]) == "broken" {
 			finding.Why = "it is broken"
@@ -241,7 +241,7 @@ func (w *tracedWorld) checkNight(today int, before *proto.Follower) {
 	w.must(err)
 	sound := slices.DeleteFunc(slices.Clone(w.files), func(f chain.File) bool { return w.verdictOf(f.Name) != "" })
 	if got := w.manager.follower.chain.Recent(w.files, 0); !slices.Equal(got, sound) {
-		w.t.Fatalf("night %d: the model stands for %v, want %v", today, trainingOn(got).Train, trainingOn(sound).Train)
+		w.t.Fatalf("night %d: the model stands for %v, want %v", today, chain.Names(got), chain.Names(sound))
 	}
 	if slices.ContainsFunc(sound, func(f chain.File) bool { return w.daysOf(f.Name)[0] == today }) && told.GetNewest() == before.GetNewest() {
 		w.t.Fatalf("night %d: a sound day gives no model", today)

@@ -26,20 +26,12 @@ func (d Domain) crowding(others []Domain) (sum int) {
 // Majority returns the host and the zone that hold more than half of a shard's replicas, each
 // empty if there is none. held are the domains of those replicas that are known.
 func Majority(held []Domain, replicas int) (majority Domain) {
+	onHost, inZone := map[string]int{}, map[string]int{}
 	for _, d := range held {
-		onHost, inZone := 0, 0
-		for _, o := range held {
-			if o.Host == d.Host {
-				onHost++
-			}
-			if o.Zone == d.Zone {
-				inZone++
-			}
-		}
-		if d.Host != "" && onHost > replicas/2 {
+		if onHost[d.Host]++; d.Host != "" && onHost[d.Host] > replicas/2 {
 			majority.Host = d.Host
 		}
-		if d.Zone != "" && inZone > replicas/2 {
+		if inZone[d.Zone]++; d.Zone != "" && inZone[d.Zone] > replicas/2 {
 			majority.Zone = d.Zone
 		}
 	}

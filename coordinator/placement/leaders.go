@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -22,27 +23,14 @@ func Leaders(shards []Led) []string {
 	wanted := make([]string, len(shards))
 	leads := map[string]int{}
 	for _, s := range shards {
-		for _, c := range s.Candidates {
-			leads[c] += 0
-		}
 		if s.Leader != "" {
 			leads[s.Leader]++
 		}
 	}
-	least := func(s Led) string {
-		best := ""
-		for _, c := range s.Candidates {
-			if best == "" || leads[c] < leads[best] || leads[c] == leads[best] && c < best {
-				best = c
-			}
-		}
-		return best
-	}
+	byLeads := func(a, b string) int { return cmp.Or(leads[a]-leads[b], cmp.Compare(a, b)) }
 	for i, s := range shards {
-		if s.Leader == "" || slices.Contains(s.Candidates, s.Leader) {
-			continue
-		}
-		if wanted[i] = least(s); wanted[i] != "" {
+		if s.Leader != "" && len(s.Candidates) > 0 && !slices.Contains(s.Candidates, s.Leader) {
+			wanted[i] = slices.MinFunc(s.Candidates, byLeads)
 			leads[s.Leader]--
 			leads[wanted[i]]++
 		}

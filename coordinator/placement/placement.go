@@ -34,18 +34,16 @@ func Place(pools map[string][]string, domains map[string]Domain, shards, replica
 	circles := map[string]*circle{}
 	sizes := map[string]int{}
 	var all []string
+	most := 0
 	for name, nodes := range pools {
 		nodes = slices.Compact(slices.Sorted(slices.Values(nodes)))
 		circles[name], sizes[name] = &circle{nodes: nodes, domains: domains, load: map[string]int{}, firsts: map[string]int{}}, len(nodes)
 		all = append(all, nodes...)
+		most = max(most, len(nodes))
 	}
 	placed := make([][]string, shards)
 	shares := Shares(sizes, shards, replicas)
 	if len(shares) == 0 {
-		most := 0
-		for _, n := range sizes {
-			most = max(most, n)
-		}
 		slices.Sort(all)
 		one := ""
 		if len(pools) > 1 {
@@ -82,12 +80,7 @@ func Shares(sizes map[string]int, shards, replicas int) map[string]int {
 		return nil
 	}
 	for range shards {
-		best := names[0]
-		for _, name := range names[1:] {
-			if (shares[name]+1)*sizes[best] < (shares[best]+1)*sizes[name] {
-				best = name
-			}
-		}
+		best := slices.MinFunc(names, func(a, b string) int { return (shares[a]+1)*sizes[b] - (shares[b]+1)*sizes[a] })
 		shares[best]++
 	}
 	return shares

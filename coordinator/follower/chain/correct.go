@@ -36,10 +36,7 @@ func (c Chain) BackTo(number uint64) ([]Link, error) {
 // then are as new. If that model is not kept, the next retraining goes without them. retrains says that there are retrainings.
 func (c Chain) LeaveOut(retrains bool, files ...File) ([]Link, error) {
 	out := Link{Number: c.next(), State: Aside, Cause: LeftOut, Why: "left out"}
-	var names []string
-	for _, f := range files {
-		names = append(names, f.Name)
-	}
+	names := Names(files)
 	var changed Chain
 	var trained []*Link // that have some of them
 	folded := false

@@ -23,11 +23,8 @@ func (c Chain) TooEarly(why string) []Link {
 // the model that the chain began with has them.
 func (c Chain) Barred() (names []string) {
 	for _, l := range c {
-		if l.State != Aside || l.Cause == Skipped {
-			continue
-		}
-		for _, f := range l.Files {
-			names = append(names, f.Name)
+		if l.State == Aside && l.Cause != Skipped {
+			names = append(names, Names(l.Files)...)
 		}
 	}
 	return names

@@ -76,7 +76,7 @@ func (c Chain) Rejected(r Rejection, present []File, found ...Finding) []Link {
 			continue // holding it back once more would change nothing, and the same job would fail for ever
 		}
 		if k.link != nil && k.link.Number != l.Number {
-			sources = sources.Apply([]Link{k.link.without(namesOf(r.Matured)...)})
+			sources = sources.Apply([]Link{k.link.without(Names(r.Matured)...)})
 		}
 		f := r.Matured[i]
 		f.Span = k.file.Span

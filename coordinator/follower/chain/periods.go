@@ -34,7 +34,8 @@ func byName(files []File) map[string]File {
 	return all
 }
 
-func namesOf(files []File) (names []string) {
+// Names returns those of some files.
+func Names(files []File) (names []string) {
 	for _, f := range files {
 		names = append(names, f.Name)
 	}

@@ -109,7 +109,7 @@ func (c Chain) hold(l Link) []Link {
 // letGo returns the links that have some files aside, without those.
 func (c Chain) letGo(files []File) Chain {
 	aside := slices.DeleteFunc(c.locate(files), func(k linkedFile) bool { return k.link == nil || k.link.State != Aside })
-	return c.each(aside, func(l Link) Link { return l.without(namesOf(files)...) })
+	return c.each(aside, func(l Link) Link { return l.without(Names(files)...) })
 }
 
 // each returns the links of some files after a change, each once. It goes by the chain as it is now, which earlier differences may
@@ -145,7 +145,7 @@ func (c Chain) Revise(d Difference, found []Finding) []Link {
 	added := d.Added()
 	now := slices.Concat(d.Periods...)
 	before := filesOf(d.learned)
-	replaced := namesOf(slices.Concat(before, now))
+	replaced := Names(slices.Concat(before, now))
 	changed := c.each(d.learned, func(l Link) Link { return l.withBytes().without(replaced...) })
 	home := c.current(c.homeOf(d)).withBytes().without(replaced...)
 	now = identified(now, found)
@@ -181,7 +181,7 @@ func (c Chain) reviseAside(d Difference, found []Finding) Link {
 		now[i].State = cmp.Or(now[i].State, before[0].State)
 		now[i].HeldBack = before[0].HeldBack
 	}
-	l := c.current(d.goneAside.link).without(namesOf(before)...)
+	l := c.current(d.goneAside.link).without(Names(before)...)
 	l.Files = append(l.Files, now...)
 	return l
 }

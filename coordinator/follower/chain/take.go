@@ -44,7 +44,7 @@ func (p *Plan) Take() []Link {
 			part, next.Once, next.Failures = again.Files, true, again.Failures
 		}
 		next.Files, next.Since = part, again.Since
-		rest := again.without(namesOf(part)...)
+		rest := again.without(Names(part)...)
 		if len(rest.Files) == 0 {
 			rest.setAside(New, rest.Why)
 		}
