@@ -7,7 +7,6 @@
 // without a manifest is no checkpoint; see docs/formats/checkpoint.md.
 //
 //	b, err := checkpoint.Open(ctx, "s3://models/ctr?region=eu-west-1")
-//	defer b.Close()
 //	all, err := checkpoint.List(ctx, b)
 //	m, err := checkpoint.ReadManifest(ctx, b, all[0].Name)
 package checkpoint

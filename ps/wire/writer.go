@@ -2,8 +2,6 @@ package wire
 
 import (
 	"slices"
-
-	"github.com/fathom-train/fathom/shard"
 )
 
 // PushWriter writes the commands of a push while its gradients are computed: rows by
@@ -46,16 +44,12 @@ func (w *PushWriter) room(size int) int {
 	}
 }
 
-// Room returns how many rows the next call of Rows may have, at least one. It may begin
+// Room returns how many rows the next call of Section may have, at least one. It may begin
 // another command, so it is for those who have a row.
 func (w *PushWriter) Room(width int) int { return w.room(rowSize(width)) }
 
-// Rows appends as many rows of a table as Room said, or the last ones of it.
-func (w *PushWriter) Rows(table uint16, width int, keys []shard.Key, counts []uint32, grads []float32) {
-	w.Section(RowSection{Table: table, Width: width, Keys: keys, Counts: counts, Grads: grads}, false)
-}
-
-// Section is Rows for rows that may have a mask. With rounded, they get the bytes that Push.Rounded gives them.
+// Section appends as many rows of a table as Room said, or the last ones of it. They may have a mask. With rounded, they
+// get the bytes that Push.Rounded gives them.
 func (w *PushWriter) Section(s RowSection, rounded bool) { w.b.appendRows(s, rounded) }
 
 // Dense appends elements of a tensor from offset on, or with bf16 the words of a packed one: left of them, or as many as there
