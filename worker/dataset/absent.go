@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
@@ -92,7 +91,7 @@ func Columns(ctx context.Context, d job.Data) (all []string, err error) {
 	if !format.Columns && !format.Sparse() {
 		return nil, nil
 	}
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	found, err := source.Find(ctx, in, d, schema.SplitNames[0], d.Train)
 	if err != nil {

@@ -32,14 +32,12 @@ func (p *Split) readAhead(order *order.Shuffle, pos int64) {
 		return
 	}
 	p.ahead, p.aheadActive = id, true
-	p.set.prefetching.Add(1)
-	go p.decodeWindow(id)
+	p.set.prefetching.Go(func() { p.decodeWindow(id) })
 }
 
 // decodeWindow brings the units of a window into the cache. An error is not
 // reported here: the reader that needs the unit will meet it.
 func (p *Split) decodeWindow(id windowID) {
-	defer p.set.prefetching.Done()
 	for _, u := range id.shuffle.Units[id.shuffle.Window[id.window]:id.shuffle.Window[id.window+1]] {
 		if _, err := p.set.cache.get(p.set.background, p.units[u]); err != nil {
 			break

@@ -3,7 +3,6 @@ package dataset
 import (
 	"container/list"
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -98,11 +97,7 @@ func (c *cache) load(ctx context.Context, u *unit, done chan struct{}) (b *block
 		close(done)
 	}()
 	c.misses.Add(1)
-	b, err = c.decode(ctx, u)
-	if err == nil && b == nil {
-		err = errors.New("worker/dataset: BUG: a unit was decoded to nothing")
-	}
-	return b, err
+	return c.decode(ctx, u)
 }
 
 // offer caches a block only if it fits beside what is there, and reports whether it does.

@@ -3,7 +3,6 @@ package dataset
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"math"
 	"reflect"
 	"regexp"
@@ -20,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 	"github.com/fathom-train/fathom/worker/dataset/preview"
 	"github.com/fathom-train/fathom/worker/dataset/request"
+	"github.com/fathom-train/fathom/worker/internal/numbering"
 )
 
 // Items are the catalog of a retrieval task, as a model reads it.
@@ -107,7 +107,7 @@ func readCatalog(ctx context.Context, d job.Data, all, pieces bool) (*Catalog, e
 }
 
 func (c *Catalog) read(ctx context.Context, d job.Data, all bool) (err error) {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	d = d.Only("data.catalog", d.Catalog...)
 	if _, err := source.Find(ctx, in, d, "catalog", d.Catalog); err != nil {
@@ -221,23 +221,19 @@ func (c *Catalog) encode(pieces bool) error {
 	c.Places = make(map[shard.Key]int32, c.Len())
 	values := c.values.Another()
 	r := new(request.Records)
-	for lo := 0; lo < c.Len(); lo += CatalogPiece {
-		items := make([]int, min(CatalogPiece, c.Len()-lo))
-		for i := range items {
-			items[i] = lo + i
-		}
+	for items := range slices.Chunk(numbering.UpTo(c.Len()), CatalogPiece) {
 		if err := c.batch(r, values, items, columns); err != nil {
 			return err
 		}
-		for i := range items {
+		for i, item := range items {
 			keys := r.Values(i, id)
 			if len(keys) != 1 || keys[0] == missing {
-				return &InputError{Msg: fmt.Sprintf("record %d needs one id in column %q", lo+i+1, c.Columns[0])}
+				return &InputError{Msg: fmt.Sprintf("record %d needs one id in column %q", item+1, c.Columns[0])}
 			}
 			if first, twice := c.Places[keys[0]]; twice {
-				return &InputError{Msg: fmt.Sprintf("records %d and %d are both item %s: list each item once", first+1, lo+i+1, fault.Clip(c.Cell(lo+i, 0)))}
+				return &InputError{Msg: fmt.Sprintf("records %d and %d are both item %s: list each item once", first+1, item+1, fault.Clip(c.Cell(item, 0)))}
 			}
-			c.Places[keys[0]] = int32(lo + i)
+			c.Places[keys[0]] = int32(item)
 		}
 		if pieces {
 			r.Keys = slices.Clip(r.Keys)

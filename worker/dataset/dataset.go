@@ -246,13 +246,10 @@ func (s *Set) addSynthetic(d job.Data, sources map[string][]source.Source) error
 // addFiles opens the files of every split.
 func (s *Set) addFiles(ctx context.Context, d job.Data, sources map[string][]source.Source) error {
 	patterns := map[string][]string{"train": d.Train, "valid": d.Valid, "test": d.Test}
-	if d.Holdout.Validates() {
-		patterns["valid"] = d.Train
-	}
-	if d.Holdout.Tests() {
-		patterns["test"] = d.Train
-	}
 	for _, name := range schema.SplitNames {
+		if s.schema.HeldOut(name) {
+			patterns[name] = d.Train
+		}
 		files, err := source.Resolve(ctx, s.files, d, name, patterns[name])
 		if err != nil {
 			return err

@@ -3,7 +3,6 @@ package dataset
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"path"
 	"slices"
 
@@ -29,7 +28,7 @@ type timedFile struct {
 
 // timedFiles returns the files of some patterns. It passes over those without any time, such as empty ones.
 func timedFiles(ctx context.Context, d job.Data, patterns []string) (all []timedFile, err error) {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	var named []timedFile
 	for _, pattern := range patterns {

@@ -2,7 +2,6 @@ package dataset
 
 import (
 	"context"
-	"log/slog"
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -16,7 +15,7 @@ func Fit(ctx context.Context, d job.Data) (job.Data, error) {
 	if !job.FormatNamed(d.Format).Columns {
 		return d, nil
 	}
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	files, err := source.SomeFiles(ctx, in, d, schema.SplitNames[2], d.Test, 1)
 	if err != nil || len(files) == 0 {

@@ -51,10 +51,7 @@ func (s *Set) index(ctx context.Context, name string, sources []source.Source, b
 		if err != nil {
 			return err
 		}
-		var records int64
-		for _, u := range cut {
-			records += int64(u.Records)
-		}
+		records := int64(source.Records(cut))
 		for _, u := range cut {
 			units = append(units, &unit{Unit: u, split: name, number: len(units), fileRecords: records})
 		}
@@ -240,9 +237,7 @@ func (s *Set) examine(ctx context.Context, u *unit, samples int64) (*indexed, *b
 		}
 		for _, f := range faults {
 			if found.bad++; found.bad <= samples {
-				where := r.At(f.Row, f.Col)
-				where.Msg = f.Msg
-				found.first = append(found.first, &where)
+				found.first = append(found.first, r.Bad(f.Row, f.Col, "%s", f.Msg))
 			}
 		}
 	})

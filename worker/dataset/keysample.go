@@ -2,7 +2,6 @@ package dataset
 
 import (
 	"cmp"
-	"iter"
 	"slices"
 
 	"github.com/fathom-train/fathom/shard"
@@ -103,15 +102,9 @@ func (s *keySample) rebuild(slots int) {
 
 func (s *keySample) has(k shard.Key) bool { return s.size > 0 && s.slots[s.find(k)] != 0 }
 
-// all yields the keys.
-func (s *keySample) all() iter.Seq[shard.Key] {
-	return func(yield func(shard.Key) bool) {
-		for _, k := range s.slots {
-			if k != 0 && !yield(k) {
-				return
-			}
-		}
-	}
+// keys returns those that the sample has.
+func (s *keySample) keys() []shard.Key {
+	return slices.DeleteFunc(slices.Clone(s.slots), func(k shard.Key) bool { return k == 0 })
 }
 
 // distinct estimates the number of different keys, to about one per cent; exact

@@ -189,8 +189,5 @@ func recognizable(f source.File, d job.Data) (bool, error) {
 		return sampled, nil
 	}
 	names, err := source.ColumnNames(f, d)
-	return !slices.ContainsFunc(d.IdentityColumns(), func(column string) bool {
-		_, missing := schema.FindColumn(names, column)
-		return missing != nil
-	}), err
+	return !slices.ContainsFunc(d.IdentityColumns(), func(column string) bool { return schema.ColumnIndex(names, column) < 0 }), err
 }

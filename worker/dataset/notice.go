@@ -176,14 +176,11 @@ func (f *findings) take(e *encode.Encoder, r *cells.Records) {
 		}
 		f.Tallies[i].Add(1, o.Size)
 	}
-	for _, l := range []struct {
-		row   int
-		first **fault.InputError
-	}{{e.Zero, &f.Zero}, {e.Minus, &f.Minus}} {
-		if l.row >= 0 && *l.first == nil {
-			where := r.At(l.row, 0)
-			*l.first = &where
-		}
+	if e.Zero >= 0 && f.Zero == nil {
+		f.Zero = new(r.At(e.Zero, 0))
+	}
+	if e.Minus >= 0 && f.Minus == nil {
+		f.Minus = new(r.At(e.Minus, 0))
 	}
 	for _, v := range e.Others {
 		f.Others = encode.AddOther(f.Others, v)
@@ -228,11 +225,9 @@ func (f *findings) merge(tallies []fault.Tally) {
 // noticeOf puts a tally into words.
 func noticeOf(t *fault.Tally, s *schema.Schema) Notice {
 	n := Notice{File: t.First.File, Line: t.First.Line, Count: t.Count}
-	if t.Kind == fault.OddCut {
-		n.Field = s.Named(t.Field).Name
-	}
 	switch t.Kind {
 	case fault.OddCut:
+		n.Field = s.Named(t.Field).Name
 		n.Text = cutText(s.Named(t.Field), t.Count, t.Most)
 	case fault.OddUnlabelled:
 		n.Text = counted(t.Count, "record has", "records have") + " no label and no part in the score: add the labels if they should count"

@@ -70,10 +70,7 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 	if err != nil {
 		return nil, err
 	}
-	var records int64
-	for _, u := range units {
-		records += int64(u.Records)
-	}
+	records := int64(source.Records(units))
 	fields := len(s.set.schema.Fields)
 	for min(rows, want)*int64(fields) > sampleValues {
 		want = min(rows, want) / 2

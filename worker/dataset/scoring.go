@@ -213,15 +213,13 @@ func hasLabel(f source.File, d *job.Data) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if _, err := schema.FindColumn(names, d.Group); err != nil {
+	has := func(column string) bool { return schema.ColumnIndex(names, column) >= 0 }
+	if !has(d.Group) {
 		d.Group = ""
 	}
-	d.Lacking = slices.DeleteFunc(d.LabelColumns(), func(c string) bool {
-		_, err := schema.FindColumn(names, c)
-		return err == nil
-	})
+	d.Lacking = slices.DeleteFunc(d.LabelColumns(), has)
 	labelled := len(d.Lacking) < len(d.LabelColumns())
-	if _, err := schema.FindColumn(names, d.Weight); err != nil || !labelled && len(d.Lacking) > 0 {
+	if !has(d.Weight) || !labelled && len(d.Lacking) > 0 {
 		d.Weight = ""
 	}
 	return labelled, nil

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 
@@ -105,7 +104,7 @@ func WithNewerTables(ctx context.Context, d job.Data, patterns []string) (_ job.
 
 // tableColumns returns the columns of a table's first file. A text is cut at the delimiter that finds the key.
 func tableColumns(ctx context.Context, d job.Data, pattern, key string) ([]string, error) {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	d = d.Only("--catalog", pattern)
 	d.SideTables, d.Header = nil, nil

@@ -176,7 +176,6 @@ type gather struct {
 	// blocks are those of the places the rows come from, else nil.
 	blocks []*block.Block
 	wanted []bool
-	absent []int32
 	rows   []spot
 	// order has the places in rows, block after block, and starts where those of each begin.
 	order, starts []int32
@@ -207,30 +206,25 @@ func (g *gather) locate(order *order.Shuffle, lo, hi int64) {
 // fetch gets the blocks the rows come from; those that are not cached are
 // decoded on all cores.
 func (g *gather) fetch(ctx context.Context, p *Split, order *order.Shuffle) error {
-	g.absent = g.absent[:0]
+	var absent []int
+	var units []*unit
 	for i, wanted := range g.wanted {
 		if !wanted {
 			continue
 		}
-		if g.blocks[i] = p.set.cache.peek(p.units[order.Units[g.first+i]]); g.blocks[i] == nil {
-			g.absent = append(g.absent, int32(i))
+		u := p.units[order.Units[g.first+i]]
+		if g.blocks[i] = p.set.cache.peek(u); g.blocks[i] == nil {
+			absent, units = append(absent, i), append(units, u)
 		}
 	}
-	if len(g.absent) == 0 {
+	if len(absent) == 0 {
 		return nil
 	}
-	units := make([]*unit, len(g.absent))
-	for i, at := range g.absent {
-		units[i] = p.units[order.Units[g.first+int(at)]]
-	}
 	blocks, err := p.set.cache.getAll(ctx, units)
-	if err != nil {
-		return err
-	}
-	for i, at := range g.absent {
+	for i, at := range absent {
 		g.blocks[at] = blocks[i]
 	}
-	return nil
+	return err
 }
 
 // fill appends the rows to an empty batch.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"log/slog"
 	"slices"
 
 	"github.com/apache/arrow/go/v17/arrow"
@@ -53,7 +52,7 @@ func (v Inventory) Texts(ctx context.Context, d job.Data, columns []string) iter
 // columnBatches reads columns of the test files of d, some records at a time. It calls begin before the first ones.
 func (v Inventory) columnBatches(ctx context.Context, d job.Data, columns []string, begin func(*source.Texts)) iter.Seq2[[]arrow.Array, error] {
 	return func(yield func([]arrow.Array, error) bool) {
-		in := source.NewFiles(slog.New(slog.DiscardHandler))
+		in := source.QuietFiles()
 		defer in.Close() // read only
 		files, err := source.Resolve(ctx, in, d, schema.SplitNames[2], d.Test)
 		if err == nil {
@@ -96,12 +95,12 @@ func (v Inventory) columnBatches(ctx context.Context, d job.Data, columns []stri
 
 // ColumnsAmong returns those of some columns that the first test file of d has.
 func ColumnsAmong(ctx context.Context, d job.Data, columns ...string) ([]string, error) {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	files, err := source.SomeFiles(ctx, in, d, schema.SplitNames[2], d.Test, 1)
 	if err != nil || len(files) == 0 {
 		return nil, err
 	}
 	names, err := source.ColumnNames(files[0], d)
-	return slices.DeleteFunc(slices.Clone(columns), func(c string) bool { _, absent := schema.FindColumn(names, c); return absent != nil }), err
+	return slices.DeleteFunc(slices.Clone(columns), func(c string) bool { return schema.ColumnIndex(names, c) < 0 }), err
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"math"
 	"slices"
 	"strings"
@@ -33,7 +32,7 @@ func (v Inventory) sampleColumn(ctx context.Context, d job.Data, column string) 
 
 // sampleRows returns the texts of some columns in about n records of the training files.
 func (v Inventory) sampleRows(ctx context.Context, d job.Data, columns []string, n int) (rows [][]string, err error) {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	found, err := source.Find(ctx, in, d, "train", d.Train)
 	if err != nil {
@@ -56,11 +55,7 @@ func (v Inventory) sampleRows(ctx context.Context, d job.Data, columns []string,
 		units = append(units, own...)
 	}
 	units = source.Spread(units, timeParts)
-	records := 0
-	for _, u := range units {
-		records += u.Records
-	}
-	every := max(1, records/n)
+	every := max(1, source.Records(units)/n)
 	read := 0
 	for _, u := range units {
 		err := u.EachRecord(ctx, func(r *cells.Records, at int, bad bool) bool {

@@ -165,9 +165,7 @@ func (v *vectorReader) source(ctx context.Context, f source.File, d job.Data, lo
 // batch takes the vectors of a record batch.
 func (v *vectorReader) batch(r *cells.Records) error {
 	if len(r.Broken) > 0 {
-		bad := r.At(r.Broken[0].Row, r.Broken[0].Col)
-		bad.Msg = r.Broken[0].Msg
-		return &bad
+		return r.Bad(r.Broken[0].Row, r.Broken[0].Col, "%s", r.Broken[0].Msg)
 	}
 	if r.Rec.NumRows() == 0 {
 		return nil
@@ -182,9 +180,7 @@ func (v *vectorReader) batch(r *cells.Records) error {
 		return &InputError{File: r.At(0, -1).File, Msg: fmt.Sprintf("column %q: %v", ids.Column, err)}
 	}
 	if len(e.Faults) > 0 {
-		bad := r.At(e.Faults[0].Row, e.Faults[0].Col)
-		bad.Msg = e.Faults[0].Msg
-		return &bad
+		return r.Bad(e.Faults[0].Row, e.Faults[0].Col, "%s", e.Faults[0].Msg)
 	}
 	if err := v.read(r); err != nil {
 		return err
@@ -202,17 +198,12 @@ func (v *vectorReader) batch(r *cells.Records) error {
 // read fills v.vectors, and refuses vectors of another width and numbers that are not finite.
 func (v *vectorReader) read(r *cells.Records) error {
 	rows, columns := int(r.Rec.NumRows()), v.encoder.Schema.Fields[1:]
-	bad := func(row int, format string, args ...any) error {
-		where := r.At(row, -1)
-		where.Msg = fmt.Sprintf(format, args...)
-		return &where
-	}
 	var lists array.ListLike
 	width, first := len(columns), r.Rec.Column(1+columns[0].Col)
 	if width == 1 && strings.HasPrefix(strings.TrimSpace(cells.Shown(first, 0)), "[") && cells.TextOf(cells.Entries(first)) != nil {
 		split, row := splitVectors(first)
 		if split == nil {
-			return bad(row, "%s is not a complete vector, such as [0.5, -1]: a vector is such a text, a list, or one column per dimension", fault.Clip(cells.Shown(first, row)))
+			return r.Bad(row, -1, "%s is not a complete vector, such as [0.5, -1]: a vector is such a text, a list, or one column per dimension", fault.Clip(cells.Shown(first, row)))
 		}
 		first = split
 	}
@@ -223,35 +214,35 @@ func (v *vectorReader) read(r *cells.Records) error {
 	}
 	v.width = cmp.Or(v.width, width)
 	if v.width == 0 || v.width > job.VectorWidthMax {
-		return bad(0, "a vector of %d numbers, want 1 to %d", v.width, job.VectorWidthMax)
+		return r.Bad(0, -1, "a vector of %d numbers, want 1 to %d", v.width, job.VectorWidthMax)
 	}
 	v.vectors = slices.Grow(v.vectors[:0], rows*v.width)[:rows*v.width]
 	if lists == nil {
 		if width != v.width {
-			return bad(0, "a vector of %d numbers, those before have %d", width, v.width)
+			return r.Bad(0, -1, "a vector of %d numbers, those before have %d", width, v.width)
 		}
 		for i := range columns {
 			a := r.Rec.Column(1 + columns[i].Col)
 			if err := v.numbers(a, func(row int, x float32) { v.vectors[row*width+i] = x }); err != nil {
-				return bad(0, "column %q: %v", columns[i].Column, err)
+				return r.Bad(0, -1, "column %q: %v", columns[i].Column, err)
 			}
 		}
 	} else {
 		for row := range rows {
 			if lo, hi := lists.ValueOffsets(row); lists.IsNull(row) || int(hi-lo) != v.width {
-				return bad(row, "a vector of %d numbers, those before have %d", hi-lo, v.width)
+				return r.Bad(row, -1, "a vector of %d numbers, those before have %d", hi-lo, v.width)
 			}
 		}
 		from, _ := lists.ValueOffsets(0)
 		child := array.NewSlice(lists.ListValues(), from, from+int64(len(v.vectors)))
 		if err := v.numbers(child, func(i int, x float32) { v.vectors[i] = x }); err != nil {
-			return bad(0, "column %q: %v", columns[0].Column, err)
+			return r.Bad(0, -1, "column %q: %v", columns[0].Column, err)
 		}
 	}
 	for i, x := range v.vectors {
 		if x-x != 0 {
 			cell := cells.Shown(r.Rec.Column(1+columns[i%len(columns)].Col), i/v.width)
-			return bad(i/v.width, "number %d of the vector is missing or not finite: the column has %s; a vector is a list, a text such as [0.5, -1], or one column per dimension", 1+i%v.width, fault.Clip(cell))
+			return r.Bad(i/v.width, -1, "number %d of the vector is missing or not finite: the column has %s; a vector is a list, a text such as [0.5, -1], or one column per dimension", 1+i%v.width, fault.Clip(cell))
 		}
 		if x == 0 {
 			v.vectors[i] = 0 // not -0, which a model reads as 0

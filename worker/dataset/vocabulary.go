@@ -290,9 +290,7 @@ func (s *Set) readValues() []FieldValues {
 	unknown := s.vocabulary.unknown()
 	for i := range all {
 		f := &s.vocabulary.fields[i]
-		all[i].Field, all[i].Several = f.Name, f.several
-		all[i].Forms = f.storedForms()
-		all[i].Several = all[i].Several || f.Bracketed || f.forms.Has(spelling.List)
+		all[i] = FieldValues{Field: f.Name, Forms: f.storedForms(), Several: f.several || f.Bracketed || f.forms.Has(spelling.List)}
 		if f.records > 0 {
 			all[i].Missing = new(float64(f.missing) / float64(f.records))
 		}

@@ -2,7 +2,6 @@ package discovery
 
 import (
 	"context"
-	"log/slog"
 	"os"
 
 	"github.com/fathom-train/fathom/proto/job"
@@ -12,7 +11,7 @@ import (
 
 // HasFile reports whether a file or an object is among the files of the data, under any of its names.
 func HasFile(ctx context.Context, d job.Data, location string) bool {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	for _, pattern := range d.Files() {
 		// Files that cannot be listed cannot be read either, and their reader reports why.

@@ -2,7 +2,6 @@ package discovery
 
 import (
 	"context"
-	"log/slog"
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -11,7 +10,7 @@ import (
 
 // Present fails unless the files that the data name are there. Nothing of them is read.
 func Present(ctx context.Context, d job.Data) error {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	for _, s := range namedFiles(d) {
 		if _, err := source.Find(ctx, in, d, s.setting, s.patterns); err != nil {
@@ -45,7 +44,7 @@ func namedFiles(d job.Data) []fileSetting {
 
 // CountTestFiles returns how many test files the data name. Nothing of them is read.
 func CountTestFiles(ctx context.Context, d job.Data) (int, error) {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	files, err := source.Find(ctx, in, d, schema.SplitNames[2], d.Test)
 	return len(files), err

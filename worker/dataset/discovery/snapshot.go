@@ -43,7 +43,7 @@ func TakeSnapshot(ctx context.Context, d job.Data, log *slog.Logger) (Snapshot, 
 // Select lists some of the files that the training split names, for a job that cannot name each. The job's training files are
 // then the returned patterns.
 func Select(ctx context.Context, d job.Data, names []string) (patterns []string, _ Snapshot, err error) {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	wanted := map[string]bool{}
 	for _, name := range names {
@@ -99,7 +99,7 @@ func StateOfFiles(ctx context.Context, d job.Data) (string, error) {
 // listFiles returns a snapshot of any size, and whether all its files are in tables. Only the training files must be there: whoever
 // needs the others reports them.
 func listFiles(ctx context.Context, d job.Data) (snapshot storage.Snapshot, inTables bool, err error) {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	snapshot, inTables = storage.Snapshot{}, true
 	for _, s := range namedFiles(d) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"strings"
 	"time"
@@ -33,7 +32,7 @@ type Event struct {
 
 // ReadEvents calls f with the events in a share of the training files. It returns how many bad records it has skipped.
 func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) error) (bad int64, err error) {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	roles, ids := [...]string{d.Events.User, d.Events.Item, d.Events.Time, d.Events.Action}, dataset.IDsOf(d)
 	d = d.Only("the event log", d.Train...)
@@ -79,9 +78,7 @@ func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) 
 			if wrong == nil {
 				err = f(Event{ids.Key(row[0]), ids.Key(row[1]), strings.TrimSpace(row[1]), strings.TrimSpace(row[3]), at, strings.TrimSpace(row[0]), line})
 			} else if bad++; bad > d.MaxBadRecords {
-				where := r.At(n, -1)
-				where.Msg = wrong.Error() + "; correct it, or raise spec.data.max_bad_records"
-				err = &where
+				err = r.Bad(n, -1, "%v; correct it, or raise spec.data.max_bad_records", wrong)
 			}
 		}
 		return err

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"path"
 	"slices"
 	"strings"
@@ -180,7 +179,7 @@ func (w *EventWriter) Read(ctx context.Context, file string) (all []SentEvent, e
 
 // checkColumns refuses the file of another job, which would lose columns if its events were written again.
 func (w *EventWriter) checkColumns(ctx context.Context, file string) error {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	files, err := source.Resolve(ctx, in, w.d, "train", []string{file})
 	if err != nil || len(files) == 0 {

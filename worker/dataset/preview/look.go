@@ -3,7 +3,6 @@ package preview
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"slices"
 
 	"github.com/apache/arrow/go/v17/arrow"
@@ -44,7 +43,7 @@ type Table struct {
 }
 
 // UnusableColumn is a column that no field can read, and why.
-type UnusableColumn struct{ Name, Why string }
+type UnusableColumn = source.Unusable
 
 // PartialColumn is a column that was added to a table, or dropped from it. It has missing values in the files that lack it.
 type PartialColumn struct {
@@ -73,7 +72,7 @@ func Look(ctx context.Context, d job.Data) (*Table, error) {
 // LookAt reads at most rows records of the files of the split train, valid or test.
 func LookAt(ctx context.Context, d job.Data, split string, rows int) (*Table, error) {
 	patterns := map[string][]string{"train": d.Train, "valid": d.Valid, "test": d.Test}[split]
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	all, err := source.Find(ctx, in, d, split, patterns)
 	if err != nil {
@@ -98,7 +97,7 @@ func LookAt(ctx context.Context, d job.Data, split string, rows int) (*Table, er
 		return nil, err
 	}
 	for _, f := range looked {
-		t.Total += int64(recordsOf(f.units))
+		t.Total += int64(source.Records(f.units))
 		t.Estimated += f.standsFor()
 	}
 	if t.Total == 0 {
@@ -153,9 +152,7 @@ func (t *Table) findColumns(files []source.File, d job.Data) error {
 	if err != nil {
 		return err
 	}
-	for _, c := range unusable {
-		t.Unusable = append(t.Unusable, UnusableColumn(c))
-	}
+	t.Unusable = unusable
 	if len(all) == 0 && len(unusable) > 0 {
 		return files[0].Bad("no column can be used; column %q: %s", unusable[0].Name, unusable[0].Why)
 	}
@@ -165,7 +162,7 @@ func (t *Table) findColumns(files []source.File, d job.Data) error {
 	var twice []string
 	t.Columns, twice = nameable(all)
 	for _, name := range twice {
-		t.Unusable = append(t.Unusable, UnusableColumn{name, "several columns have this name"})
+		t.Unusable = append(t.Unusable, UnusableColumn{Name: name, Why: "several columns have this name"})
 	}
 	if len(t.Columns) == 0 {
 		return files[0].Bad("it has no column with a name of its own")

@@ -77,7 +77,7 @@ func (t *Table) drawings(files []lookedFile, want int) (chosen []drawing) {
 			offset = len(f.units) - 1
 		}
 		some := f.someUnits(int((units*own+all-1)/all), records, offset)
-		left, wanted := recordsOf(some), make(chan int, 1)
+		left, wanted := source.Records(some), make(chan int, 1)
 		wanted <- records
 		for _, u := range some {
 			d := drawing{Unit: u, seed: uint64(i), left: left, before: wanted, after: make(chan int, 1)}
@@ -126,7 +126,7 @@ func (d drawing) draw(ctx context.Context, opened *source.Texts, columns []strin
 		}
 		for some := range slices.Chunk(records, drawnAtOnce) {
 			some = kept.takes(some, placeOf)
-			kept.add(opened.AppendRows(nil, r, some), some, placeOf)
+			kept.add(opened.Rows(r, some), some, placeOf)
 		}
 		return nil
 	})

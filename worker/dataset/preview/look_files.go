@@ -114,16 +114,9 @@ func scanAll(ctx context.Context, files []lookedFile) error {
 	return err
 }
 
-func recordsOf(units []*source.Unit) (n int) {
-	for _, u := range units {
-		n += u.Records
-	}
-	return n
-}
-
 // standsFor returns how many records of all files those of one stand for.
 func (f *lookedFile) standsFor() int64 {
-	return int64(math.Round(f.weight * float64(recordsOf(f.units))))
+	return int64(math.Round(f.weight * float64(source.Records(f.units))))
 }
 
 // someUnits returns n or more evenly spread units that have so many records, if the file has. They begin at an offset below the
@@ -134,7 +127,7 @@ func (f *lookedFile) someUnits(n, records, offset int) []*source.Unit {
 		for i := range some {
 			some[i] = f.units[(i*len(f.units)+offset)/n]
 		}
-		if n == len(f.units) || recordsOf(some) >= records {
+		if n == len(f.units) || source.Records(some) >= records {
 			return some
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"regexp"
 	"slices"
@@ -28,7 +27,7 @@ const peekRows, peekRowsMin, peekBytes = 200, 16, 4 << 20
 // Recognise fills in how to read the training files of d: the format and, of text with
 // columns, delimiter and header. What d says already is kept.
 func Recognise(ctx context.Context, d job.Data) (job.Data, error) {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	all, err := source.Find(ctx, in, d, schema.SplitNames[0], d.Train)
 	if err != nil {
@@ -49,9 +48,9 @@ func Recognise(ctx context.Context, d job.Data) (job.Data, error) {
 	if job.FormatNamed(d.Format).Delimiter == "" {
 		return d, nil
 	}
-	no := false
 	lines := d
-	lines.Header, lines.Format, lines.Delimiter, lines.Quotes = &no, job.FormatCSV, "\x01", job.QuotesNone
+	lines.Header = new(false)
+	lines.Format, lines.Delimiter, lines.Quotes = job.FormatCSV, "\x01", job.QuotesNone
 	first, err := peek(ctx, files[0], lines)
 	if err != nil {
 		return d, err
@@ -106,7 +105,7 @@ func recogniseColumns(ctx context.Context, f source.File, d job.Data, line strin
 			titled := (d.Header == nil || *d.Header) && source.Titled(f, try)
 			try.Header = &titled
 			p, err := peek(ctx, f, try)
-			if bad := (*fault.InputError)(nil); err != nil && !errors.As(err, &bad) {
+			if err != nil && !errors.As(err, new(*fault.InputError)) {
 				return d, err
 			}
 			if err != nil || len(p.rows) == 0 || 10*p.broken > len(p.rows) {
@@ -190,7 +189,7 @@ var (
 
 // SideFiles returns the files that lie beside the first training file of d as LightGBM keeps them, by their suffixes.
 func SideFiles(ctx context.Context, d job.Data) (map[string]string, error) {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	all, err := source.Find(ctx, in, d, schema.SplitNames[0], d.Train)
 	if err != nil || len(all) == 0 {
@@ -268,11 +267,7 @@ func peek(ctx context.Context, f source.File, d job.Data) (p peeked, err error) 
 }
 
 // firstBroken describes the first record of a batch that cannot be cut into columns.
-func firstBroken(r *cells.Records) error {
-	where := r.At(r.Broken[0].Row, -1)
-	where.Msg = r.Broken[0].Msg
-	return &where
-}
+func firstBroken(r *cells.Records) error { return r.Bad(r.Broken[0].Row, -1, "%s", r.Broken[0].Msg) }
 
 // nameable returns the names that find one column each, and apart those that several columns have.
 func nameable(all []string) (names, twice []string) {
@@ -298,7 +293,7 @@ func SparseFields(ctx context.Context, d job.Data) ([]job.Field, error) {
 	if fields := source.Formats[d.Format].Fields; fields != nil {
 		return fields, nil
 	}
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	in := source.QuietFiles()
 	defer in.Close() // read only
 	files, err := source.SomeFiles(ctx, in, d, schema.SplitNames[0], d.Train, 16)
 	if err != nil {

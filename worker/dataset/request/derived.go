@@ -27,7 +27,7 @@ func (v *Values) modelColumns(read []encode.Column, n int) []encode.Column {
 		}
 		from := &read[f.From]
 		for r, k := range from.Keys {
-			c.Keys, c.Weights = f.Append(c.Keys, c.Weights, k, weightAt(from, r))
+			c.Keys, c.Weights = f.Append(c.Keys, c.Weights, k, from.Weight(r))
 			c.Ends = append(c.Ends, int32(len(c.Keys)))
 		}
 		if len(c.Ends) == len(c.Keys) {
@@ -43,7 +43,7 @@ func crossColumn(c *encode.Column, f *derive.Field, read []encode.Column, n int)
 	for _, m := range f.Members {
 		from := &read[m.From]
 		if from.Rows() == 1 {
-			k := m.Key(from.Keys, weightAt(from, 0))
+			k := m.Key(from.Keys, from.Weight(0))
 			for r := range c.Keys {
 				c.Keys[r] = derive.Mix(c.Keys[r], k)
 			}
@@ -53,18 +53,8 @@ func crossColumn(c *encode.Column, f *derive.Field, read []encode.Column, n int)
 			c.Keys = append(c.Keys, c.Keys[0])
 		}
 		for r := range n {
-			lo, hi := r, r+1
-			if len(from.Ends) > 0 {
-				lo, hi = from.Span(r)
-			}
-			c.Keys[r] = derive.Mix(c.Keys[r], m.Key(from.Keys[lo:hi], weightAt(from, lo)))
+			lo, hi := from.Span(r)
+			c.Keys[r] = derive.Mix(c.Keys[r], m.Key(from.Keys[lo:hi], from.Weight(lo)))
 		}
 	}
-}
-
-func weightAt(c *encode.Column, at int) float32 {
-	if len(c.Weights) == 0 {
-		return 1
-	}
-	return c.Weights[at]
 }

@@ -80,7 +80,7 @@ func (v *Values) addEntries(column int, items []Value, weights []float64) error 
 		if f.Numeric {
 			c.One(v.e.Number(0, f, v.number(f, Float(x, 64))))
 		} else {
-			c.One(v.key(i, f, Float(x, 64)), 1)
+			c.One(v.key(f, Float(x, 64)), 1)
 		}
 	}
 	return v.fault(column)

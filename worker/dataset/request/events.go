@@ -15,7 +15,7 @@ func (v *Values) addEvents(i int, events ...Value) {
 			k, _ := v.e.Number(0, f, v.number(f, x))
 			c.Keys = append(c.Keys, k)
 		} else {
-			c.Keys = append(c.Keys, v.key(i, f, x))
+			c.Keys = append(c.Keys, v.key(f, x))
 		}
 	}
 	c.EndRow()

@@ -31,7 +31,7 @@ func ScoringValuesOf(s *schema.Schema) (all ScoringValues, err error) {
 		if f.Numeric {
 			one.key, one.weight = v.e.Number(0, f, v.number(f, text))
 		} else {
-			one.key = v.key(i, f, text)
+			one.key = v.key(f, text)
 		}
 		if len(v.e.Faults) > 0 {
 			return nil, &fault.InputError{Msg: fmt.Sprintf("the scoring_value of field %q: %s", f.Name, v.e.Faults[0].Msg)}

@@ -9,9 +9,6 @@ import (
 // ID returns the value as a text for dataset.IDs.Key.
 func (x Value) ID() string {
 	text, _ := x.appendText(nil) // a missing one has none
-	if x.kind == valueText {
-		text = x.text
-	}
 	return string(text)
 }
 

@@ -30,14 +30,10 @@ func (v *Values) Raw(n int) *Raw {
 	for row := range n {
 		for i := range s.Fields {
 			c := &v.e.Cols[i]
-			lo := min(row, c.Rows()-1) // the context has one row for all
-			hi := lo + 1
-			if len(c.Ends) > 0 {
-				lo, hi = c.Span(lo)
-			}
+			lo, hi := c.Span(min(row, c.Rows()-1)) // the context has one row for all
 			for at := lo; at < hi; at++ {
 				b.Keys = append(b.Keys, c.Keys[at])
-				b.Weights = append(b.Weights, weightAt(c, at))
+				b.Weights = append(b.Weights, c.Weight(at))
 			}
 			b.Offsets = append(b.Offsets, int32(len(b.Keys)))
 		}

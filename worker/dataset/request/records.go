@@ -112,19 +112,12 @@ func (r *Records) takeLists(fields []encode.Column, described []job.Field) {
 			if c.Rows() == 1 {
 				at = 0
 			}
-			lo, hi := at, at+1
-			if len(c.Ends) > 0 {
-				lo, hi = c.Span(at)
-			}
+			lo, hi := c.Span(at)
 			if at < row && described[i].Sequence != "" {
 				hi = lo // the context's events are listed once
 			}
 			for o := lo; o < hi; o++ {
-				w := float32(1)
-				if len(c.Weights) > 0 {
-					w = c.Weights[o]
-				}
-				r.Keys, r.Weights, r.Index = append(r.Keys, c.Keys[o]), append(r.Weights, w), append(r.Index, first[i]+int32(o))
+				r.Keys, r.Weights, r.Index = append(r.Keys, c.Keys[o]), append(r.Weights, c.Weight(o)), append(r.Index, first[i]+int32(o))
 			}
 			r.Offsets = append(r.Offsets, int32(len(r.Keys)))
 		}
@@ -161,7 +154,7 @@ func (v *Values) TakenNumber(field, record int) (number float32, ok bool) {
 		return 0, false
 	}
 	at := record % len(c.Keys) // the context has one value for all records
-	return weightAt(c, at), c.Keys[at] != v.e.Schema.Fields[field].Hash.Missing()
+	return c.Weight(at), c.Keys[at] != v.e.Schema.Fields[field].Hash.Missing()
 }
 
 // TakenVector returns the numbers that a dense input has in a record of the last Take, or nil if its column was not sent.

@@ -188,8 +188,7 @@ func (f *SentFile) rowBytes(a *Answered) int64 {
 // flush writes a row group.
 func (f *SentFile) flush() error {
 	f.bytes, f.pending = f.bytes+f.pending, 0
-	rec := f.rows.NewRecord()
-	return f.to.Write(rec)
+	return f.to.Write(f.rows.NewRecord())
 }
 
 // Close ends the file, but not what it was written to.

@@ -109,7 +109,7 @@ func (v *Values) appendParts(parts []encodedPart, column int) []encodedPart {
 	for _, i := range v.readers[column] {
 		c := &v.e.Cols[i]
 		for at, key := range c.Keys {
-			part := encodedPart{uint64(key), weightAt(c, at), uint16(i), listValue}
+			part := encodedPart{uint64(key), c.Weight(at), uint16(i), listValue}
 			switch {
 			case len(c.Keys) == 1:
 				part.kind = onlyValue

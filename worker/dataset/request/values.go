@@ -148,7 +148,7 @@ func (v *Values) Add(column int, x Value) error {
 		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
 		switch {
 		case f.Sequence && x.kind == valueText:
-			v.e.AddEvents(0, i, f, c, cells.UnsafeString(x.text))
+			v.e.AddEvents(0, f, c, cells.UnsafeString(x.text))
 		case f.Sequence:
 			v.addEvents(i, x)
 		case f.Words:
@@ -164,7 +164,7 @@ func (v *Values) Add(column int, x Value) error {
 			v.e.AddBracketed(0, i, f, c, cells.UnsafeString(x.text))
 			c.Finish(f, from)
 		default:
-			c.One(v.key(i, f, x), 1)
+			c.One(v.key(f, x), 1)
 		}
 	}
 	return v.fault(column)
@@ -211,7 +211,7 @@ func (v *Values) AddList(column int, items []Value, weights []float64) error {
 		}
 		v.items = v.items[:0]
 		for _, x := range items {
-			v.items = append(v.items, v.key(i, f, x))
+			v.items = append(v.items, v.key(f, x))
 		}
 		if f.Single {
 			v.checkSingle(f, weights != nil)
@@ -236,12 +236,7 @@ func (v *Values) Single(field string) {
 
 // checkSingle refuses v.items unless they are one value at most, without a weight.
 func (v *Values) checkSingle(f *schema.Field, weighted bool) {
-	values := 0
-	for _, k := range v.items {
-		if k != f.Hash.Missing() {
-			values++
-		}
-	}
+	values := len(v.items) - encode.CountOf(v.items, f.Hash.Missing())
 	if weighted && values > 0 {
 		v.e.Fault(0, 1+f.Col, "field %q takes one value, as in training, and this is an object or has weights: send the value itself", f.Name)
 	} else if values > 1 {
@@ -316,7 +311,7 @@ func (v *Values) number(f *schema.Field, x Value) float64 {
 }
 
 // key is what a categorical field reads.
-func (v *Values) key(i int, f *schema.Field, x Value) (k shard.Key) {
+func (v *Values) key(f *schema.Field, x Value) (k shard.Key) {
 	if f.Part != "" {
 		return encode.PartKey(f, v.time(f, x))
 	}
@@ -330,7 +325,7 @@ func (v *Values) key(i int, f *schema.Field, x Value) (k shard.Key) {
 	}
 	switch x.kind {
 	case valueText:
-		return v.e.TextKey(0, i, f, x.text)
+		return v.e.TextKey(0, f, x.text)
 	case valueInt:
 		k = f.Hash.Int(x.int)
 	case valueUint:

@@ -28,9 +28,9 @@ type File struct {
 	// Extensions makes readers return UUIDs as text and 8-bit booleans as booleans, not as they are stored.
 	Extensions bool
 	fields     []node
-	// batches are the record batches, starts their first rows and the number of all rows.
+	// batches are the record batches, and Starts has their first rows.
 	batches []message
-	starts  []int64
+	Starts
 	// dictionaries has the dictionary batches of every id, in their order.
 	dictionaries map[int64][]message
 	// stream says that a record batch sees the dictionaries before it, not all.
@@ -38,18 +38,26 @@ type File struct {
 	size   int64
 }
 
-// Groups returns the number of record batches.
-func (f *File) Groups() int { return len(f.batches) }
+// Starts are the first rows of a file's row groups or record batches, and then the number of all rows.
+type Starts []int64
 
-// Rows returns the rows [lo, hi) of the file that a record batch has.
-func (f *File) Rows(g int) (lo, hi int64) { return f.starts[g], f.starts[g+1] }
+// Groups returns the number of groups.
+func (s Starts) Groups() int { return len(s) - 1 }
+
+// Rows returns the rows [lo, hi) of the file that a group has.
+func (s Starts) Rows(g int) (lo, hi int64) { return s[g], s[g+1] }
 
 // NumRows returns the number of rows.
-func (f *File) NumRows() int64 { return f.starts[len(f.starts)-1] }
+func (s Starts) NumRows() int64 { return s[len(s)-1] }
+
+// GroupOf returns the group that has a row.
+func (s Starts) GroupOf(row int64) int {
+	return sort.Search(s.Groups(), func(g int) bool { return s[g+1] > row })
+}
 
 // Open finds schema, dictionaries and record batches of a file of the given size.
 func Open(in io.ReaderAt, size int64) (*File, error) {
-	f := &File{dictionaries: make(map[int64][]message), starts: []int64{0}, size: size}
+	f := &File{dictionaries: make(map[int64][]message), Starts: []int64{0}, size: size}
 	head := make([]byte, min(size, int64(len(ipc.Magic))))
 	if err := ReadAt(in, head, 0); err != nil {
 		return nil, err
@@ -160,14 +168,9 @@ func (f *File) add(m message) error {
 			return fmt.Errorf("record batch at byte %d has %d rows", m.at, m.rows)
 		}
 		f.batches = append(f.batches, m)
-		f.starts = append(f.starts, f.starts[len(f.starts)-1]+m.rows)
+		f.Starts = append(f.Starts, f.NumRows()+m.rows)
 	}
 	return nil
-}
-
-// batchOf returns the record batch that has a row.
-func (f *File) batchOf(row int64) int {
-	return sort.Search(len(f.batches), func(b int) bool { return f.starts[b+1] > row })
 }
 
 // dictionary returns the dictionary batches that make up the dictionary a record batch

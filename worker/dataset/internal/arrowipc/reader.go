@@ -44,9 +44,9 @@ func (f *File) Reader(columns []int) *Reader {
 // Read returns rows from row on, as a column each: n, or fewer if the record batch ends or the rows are large.
 // The file must have the row.
 func (r *Reader) Read(in io.ReaderAt, row int64, n int) ([]arrow.Array, error) {
-	b := r.f.batchOf(row)
+	b := r.f.GroupOf(row)
 	m := &r.f.batches[b]
-	lo := row - r.f.starts[b]
+	lo := row - r.f.Starts[b]
 	rowBytes := max(1, (m.next-m.body)/m.rows)
 	n = int(min(int64(n), m.rows-lo, max(1, BatchBytesMax/rowBytes)))
 	columns, err := r.budget.Fit(n, func(n int) ([]arrow.Array, error) { return r.read(in, b, lo, lo+int64(n)) })

@@ -28,6 +28,22 @@ type Records struct {
 	Matches []Matches
 }
 
+// Bad returns an error about a row's column, which is as for At.
+func (r *Records) Bad(row, col int, format string, args ...any) *fault.InputError {
+	where := r.At(row, col)
+	where.Msg = fmt.Sprintf(format, args...)
+	return &where
+}
+
+// Record returns some columns as a record batch. They need no names, because readers find them by their places.
+func Record(columns []arrow.Array, rows int) arrow.Record {
+	fields := make([]arrow.Field, len(columns))
+	for i, c := range columns {
+		fields[i] = arrow.Field{Type: c.DataType(), Nullable: true}
+	}
+	return array.NewRecord(arrow.NewSchema(fields, nil), columns, int64(rows))
+}
+
 // Matches says how the keys of a record batch were found in a side table.
 type Matches struct {
 	// Table is the table's place in the job, and Listed counts the rows whose key it has.

@@ -58,7 +58,7 @@ func Example(t arrow.DataType) (n spelling.Node) {
 		n.Kind = spelling.Bare
 		if IsText(t) {
 			n.Kind = spelling.Word
-		} else if isNumber(t) {
+		} else if IsNumber(valueType(t).ID()) {
 			n.Text = "1"
 		}
 	}
@@ -79,8 +79,8 @@ func IsText(t arrow.DataType) bool {
 	return arrow.IsBaseBinary(id) || id == arrow.STRING_VIEW || id == arrow.BINARY_VIEW
 }
 
-func isNumber(t arrow.DataType) bool {
-	id := valueType(t).ID()
+// IsNumber reports whether a type is that of numbers without a unit.
+func IsNumber(id arrow.Type) bool {
 	return arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id)
 }
 

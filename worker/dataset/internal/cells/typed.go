@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/big"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/apache/arrow/go/v17/arrow"
@@ -143,15 +144,10 @@ func appendDecimal(dst []byte, v *big.Int, scale int) []byte {
 		dst = append(dst, '-')
 	}
 	digits := new(big.Int).Abs(v).String()
-	for range -scale { // a negative scale adds zeros
-		digits += "0"
+	if scale <= 0 { // a negative scale adds zeros
+		return append(dst, digits+strings.Repeat("0", -scale)...)
 	}
-	if scale <= 0 {
-		return append(dst, digits...)
-	}
-	for len(digits) <= scale {
-		digits = "0" + digits
-	}
+	digits = strings.Repeat("0", max(0, scale+1-len(digits))) + digits
 	dst = append(dst, digits[:len(digits)-scale]...)
 	dst = append(dst, '.')
 	return append(dst, digits[len(digits)-scale:]...)

@@ -49,17 +49,14 @@ func (b *builder) add(labels []uint8, bad []bool, cols []Column) {
 		return
 	}
 	b.writeOut()
-	unit := true
+	unit, values := true, 0
 	for i := range cols {
 		cols[i].WriteOut()
 		unit = unit && cols[i].Weights == nil
+		values += len(cols[i].Keys)
 	}
 	if !unit {
 		b.needWeights()
-	}
-	values := 0
-	for i := range cols {
-		values += len(cols[i].Keys)
 	}
 	b.keys = slices.Grow(b.keys, values)
 	b.offsets = slices.Grow(b.offsets, len(labels)*len(cols))
@@ -216,15 +213,10 @@ func (b *builder) Block() *block.Block {
 		}
 	}
 	out.Labels, out.Targets, out.Dense = slices.Clone(b.labels), slices.Clone(b.targets), slices.Clone(b.dense)
-	if len(b.folds) > 0 {
-		out.Folds = slices.Clone(b.folds)
-	}
-	if len(b.samples) > 0 {
-		out.Samples = slices.Clone(b.samples)
-	}
-	if len(b.groups) > 0 {
-		out.Groups = slices.Clone(b.groups)
-	}
+	// These stay nil if there are none.
+	out.Folds = append(out.Folds, b.folds...)
+	out.Samples = append(out.Samples, b.samples...)
+	out.Groups = append(out.Groups, b.groups...)
 	out.Weights, out.Weighted = nil, nil
 	if slices.ContainsFunc(b.weights, func(w float32) bool { return w != 1 }) {
 		out.Weights = slices.Clone(b.weights)

@@ -34,7 +34,7 @@ func (e *Encoder) encodeCategories(i int, f *schema.Field, c *Column, a arrow.Ar
 		}
 	}
 	if f.Speller != nil {
-		return e.encodeSpelled(i, f, c, a)
+		return e.encodeSpelled(f, c, a)
 	}
 	if e.encodeShort(i, f, c, a) {
 		return nil
@@ -71,7 +71,7 @@ func (e *Encoder) encodeCategories(i int, f *schema.Field, c *Column, a arrow.Ar
 // encodeTyped encodes one value per row of a column that is not text.
 func (e *Encoder) encodeTyped(i int, f *schema.Field, c *Column, a arrow.Array) error {
 	n, missing := len(c.Keys), f.Hash.Missing()
-	if ok := e.encodeInts(i, f, c, a); ok {
+	if e.encodeInts(i, f, c, a) {
 		return nil
 	}
 	switch a := a.(type) {
@@ -94,7 +94,7 @@ func (e *Encoder) encodeTyped(i int, f *schema.Field, c *Column, a arrow.Array) 
 		}
 		return err
 	}
-	return e.encodeSpelled(i, f, c, a) // dates, times, decimals, and columns of nulls
+	return e.encodeSpelled(f, c, a) // dates, times, decimals, and columns of nulls
 }
 
 // FloatKey returns the key of a float of that many bits.

@@ -49,6 +49,14 @@ func (c *Column) key(at int) shard.Key {
 	return c.Keys[at]
 }
 
+// Weight returns that of an occurrence.
+func (c *Column) Weight(at int) float32 {
+	if len(c.Weights) == 0 {
+		return 1
+	}
+	return c.Weights[at]
+}
+
 // weighed makes room for the weights of n rows.
 func (c *Column) weighed(n int) {
 	c.room = slices.Grow(c.room[:0], n)[:n]
@@ -80,7 +88,7 @@ func (c *Column) places(to []uint16, step int, rows []int32, met *distinct) {
 
 // Span returns the range of row r's occurrences.
 func (c *Column) Span(r int) (lo, hi int) {
-	if c.Ends == nil {
+	if len(c.Ends) == 0 {
 		return r, r + 1
 	}
 	if r > 0 {

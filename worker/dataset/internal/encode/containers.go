@@ -165,7 +165,7 @@ func (e *Encoder) AddEntries(row, i int, f *schema.Field, c *Column, entries []s
 	e.items = e.items[:0]
 	weights := make([]float64, 0, len(entries))
 	for _, entry := range entries {
-		if key := e.TextKey(row, i, f, cells.UnsafeBytes(entry.Key)); !f.Without[key] && !math.IsNaN(entry.Number) {
+		if key := e.TextKey(row, f, cells.UnsafeBytes(entry.Key)); !f.Without[key] && !math.IsNaN(entry.Number) {
 			weight, _ := f.Weight(entry.Number) // AddItems refuses an infinite one
 			e.items = append(e.items, key)
 			weights = append(weights, float64(weight))

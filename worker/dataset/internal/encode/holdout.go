@@ -105,9 +105,10 @@ func (p *portion) byColumn(e *Encoder, rec arrow.Record) error {
 		}
 		return nil
 	}
-	validFrom, testFrom := newBound(valid, e.Schema.DateOrder), newBound(test, e.Schema.DateOrder)
-	dates := e.Schema.Rules >= job.RulesPortable && (valid == "" || validFrom.date) && (test == "" || testFrom.date)
-	days := len(validFrom.iso) <= len(time.DateOnly) && len(testFrom.iso) <= len(time.DateOnly)
+	validFrom, validErr := spelling.Sortable([]byte(valid), e.Schema.DateOrder)
+	testFrom, testErr := spelling.Sortable([]byte(test), e.Schema.DateOrder)
+	dates := e.Schema.Rules >= job.RulesPortable && (valid == "" || validErr == nil) && (test == "" || testErr == nil)
+	days := len(validFrom) <= len(time.DateOnly) && len(testFrom) <= len(time.DateOnly)
 	for r := range p.splits {
 		v := textAt(e.Schema.Order, a, r)
 		if !dates {
@@ -120,20 +121,9 @@ func (p *portion) byColumn(e *Encoder, rec arrow.Record) error {
 				return fmt.Errorf("column %q of data.holdout has the date %q: %w", p.held.Column, v, err)
 			}
 		}
-		p.splits[r] = splitOf(test != "" && bytes.Compare(v, testFrom.iso) >= 0, valid != "" && bytes.Compare(v, validFrom.iso) >= 0)
+		p.splits[r] = splitOf(test != "" && bytes.Compare(v, testFrom) >= 0, valid != "" && bytes.Compare(v, validFrom) >= 0)
 	}
 	return nil
-}
-
-// bound is where a split begins, if that is a date.
-type bound struct {
-	iso  []byte
-	date bool
-}
-
-func newBound(text, order string) bound {
-	iso, err := spelling.Sortable([]byte(text), order)
-	return bound{iso, err == nil}
 }
 
 // textAt returns the text of a row's value, empty when it has none.

@@ -118,11 +118,7 @@ func (c *Column) addTo(hashes []uint64, salt, step uint64) {
 	for r := range hashes {
 		salt := salt
 		for at, end := c.Span(r); at < end; at++ {
-			weight := float32(1)
-			if c.Weights != nil {
-				weight = c.Weights[at]
-			}
-			hashes[r] += mix(salt+uint64(c.key(at)), uint64(math.Float32bits(weight)))
+			hashes[r] += mix(salt+uint64(c.key(at)), uint64(math.Float32bits(c.Weight(at))))
 			salt += step
 		}
 	}

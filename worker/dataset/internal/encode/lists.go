@@ -81,7 +81,7 @@ func (e *Encoder) listElements(i int, f *schema.Field, l array.ListLike) (keys [
 func (e *Encoder) AddItems(row, i int, f *schema.Field, c *Column, items []shard.Key, weights []float64) {
 	empty, skip, from := f.Hash.Missing(), 0, len(c.Keys)
 	if len(items) > f.ValuesMax {
-		skip = e.cut(row, i, f, len(items)-countOf(items, empty))
+		skip = e.cut(row, i, f, len(items)-CountOf(items, empty))
 	}
 	for j := 0; j < len(items) && len(c.Keys)-from < f.ValuesMax; j++ {
 		if items[j] == empty {
@@ -125,7 +125,8 @@ func rowOf(l array.ListLike, element int64) int {
 	})
 }
 
-func countOf(keys []shard.Key, k shard.Key) (n int) {
+// CountOf counts the occurrences of a key.
+func CountOf(keys []shard.Key, k shard.Key) (n int) {
 	for _, v := range keys {
 		if v == k {
 			n++

@@ -44,7 +44,7 @@ func (e *Encoder) readNumbers(f *schema.Field, a arrow.Array) ([]float64, error)
 				values[r] = e.Infinite(r, f, v)
 			}
 		}
-		if f.Speller != nil && isNumber(a.DataType().ID()) {
+		if f.Speller != nil && cells.IsNumber(a.DataType().ID()) {
 			for r, v := range values {
 				values[r] = e.Seconds(r, f, v)
 			}

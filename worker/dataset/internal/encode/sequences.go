@@ -25,7 +25,7 @@ func (e *Encoder) encodeSequence(i int, f *schema.Field, c *Column, a arrow.Arra
 	l, ok := a.(array.ListLike)
 	if !ok || a.Len() == 0 {
 		for r := range a.Len() {
-			e.AddEvents(r, i, f, c, cells.Shown(a, r))
+			e.AddEvents(r, f, c, cells.Shown(a, r))
 		}
 		return nil
 	}
@@ -63,7 +63,7 @@ func SplitEvents(text, separator string) (events []string, ok bool) {
 }
 
 // AddEvents adds a row with the events in a text.
-func (e *Encoder) AddEvents(row, i int, f *schema.Field, c *Column, text string) {
+func (e *Encoder) AddEvents(row int, f *schema.Field, c *Column, text string) {
 	events, ok := SplitEvents(text, f.Separator)
 	if !ok {
 		e.Fault(row, 1+f.Col, "%s is not a complete list, such as [a, b]", fault.Clip(text))
@@ -71,7 +71,7 @@ func (e *Encoder) AddEvents(row, i int, f *schema.Field, c *Column, text string)
 	for _, event := range events {
 		k := f.Hash.Missing()
 		if v := cells.UnsafeBytes(event); !f.Numeric {
-			k = e.TextKey(row, i, f, v)
+			k = e.TextKey(row, f, v)
 		} else if len(e.Schema.Normal.Value(&e.text, v)) > 0 {
 			k, _ = e.Number(row, f, e.TextNumber(row, f, v))
 		}
@@ -109,7 +109,7 @@ func (e *Encoder) alignRow(to *Column, row, i, first int) {
 	own, places, from := e.Cols[i].events(row), e.Cols[first].events(row), len(to.Keys)
 	missing, padding := f.Hash.Missing(), lead.Hash.Missing()
 	if len(own) != len(places) {
-		if countOf(own, missing) < len(own) {
+		if CountOf(own, missing) < len(own) {
 			e.Fault(row, 1+f.Col, "%s has %d events and %s has %d, but they lie side by side: keep the place of a missing value with null", f.Column, len(own), lead.Column, len(places))
 		}
 		own = slices.Repeat([]shard.Key{missing}, len(places))

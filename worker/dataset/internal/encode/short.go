@@ -100,7 +100,7 @@ func (e *Encoder) encodeShort(i int, f *schema.Field, c *Column, column arrow.Ar
 	d.col.weighed(len(entries))
 	faults, events := len(e.Faults), len(e.Events)
 	for n, row := range entries {
-		d.col.Keys[n], d.col.Weights[n] = e.ofText(int(row), i, f, a.Value(int(row)))
+		d.col.Keys[n], d.col.Weights[n] = e.ofText(int(row), f, a.Value(int(row)))
 		if len(e.Faults) > faults || len(e.Events) > events {
 			e.Faults, e.Events = e.Faults[:faults], e.Events[:events]
 			return false
@@ -119,7 +119,7 @@ func (e *Encoder) encodeShort(i int, f *schema.Field, c *Column, column arrow.Ar
 }
 
 // ofText encodes the text of one row.
-func (e *Encoder) ofText(row, i int, f *schema.Field, v []byte) (shard.Key, float32) {
+func (e *Encoder) ofText(row int, f *schema.Field, v []byte) (shard.Key, float32) {
 	if f.Numeric && len(v) > 0 {
 		x := e.TextNumber(row, f, v)
 		if n := e.Schema.Normal; n != nil && n.Absent(x) {
@@ -127,5 +127,5 @@ func (e *Encoder) ofText(row, i int, f *schema.Field, v []byte) (shard.Key, floa
 		}
 		return e.Number(row, f, x)
 	}
-	return e.TextKey(row, i, f, v), 1
+	return e.TextKey(row, f, v), 1
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // TextKey returns the key of a text in a row, spelled as the field had such values in training.
-func (e *Encoder) TextKey(row, i int, f *schema.Field, v []byte) shard.Key {
+func (e *Encoder) TextKey(row int, f *schema.Field, v []byte) shard.Key {
 	return e.normalKey(row, f, e.idText(row, f, v))
 }
 
@@ -37,7 +37,7 @@ func (e *Encoder) normalKey(row int, f *schema.Field, v []byte) shard.Key {
 }
 
 // encodeSpelled encodes one value per row by way of its text, whatever the type of the column.
-func (e *Encoder) encodeSpelled(i int, f *schema.Field, c *Column, a arrow.Array) error {
+func (e *Encoder) encodeSpelled(f *schema.Field, c *Column, a arrow.Array) error {
 	text := cells.AnyText(a)
 	if text == nil {
 		return cells.Unsupported(a)
@@ -49,7 +49,7 @@ func (e *Encoder) encodeSpelled(i int, f *schema.Field, c *Column, a arrow.Array
 		if exact {
 			c.Keys[r] = e.normalKey(r, f, e.Schema.Normal.Value(&e.text, buf))
 		} else {
-			c.Keys[r] = e.TextKey(r, i, f, buf)
+			c.Keys[r] = e.TextKey(r, f, buf)
 		}
 	}
 	return nil
@@ -66,7 +66,7 @@ func (e *Encoder) AddBracketed(row, i int, f *schema.Field, c *Column, text stri
 	}
 	e.items = e.items[:0]
 	for _, item := range list.Items {
-		e.items = append(e.items, e.TextKey(row, i, f, cells.UnsafeBytes(item.Cell())))
+		e.items = append(e.items, e.TextKey(row, f, cells.UnsafeBytes(item.Cell())))
 	}
 	e.AddItems(row, i, f, c, e.items, nil)
 }
@@ -89,7 +89,7 @@ func (e *Encoder) Observe(forms *spelling.Forms, f *schema.Field, a arrow.Array)
 			e.observeZones(forms, a)
 		}
 		id, text := a.DataType().ID(), cells.TextOf(a) != nil
-		if (f.Numeric || f.Part != "") && (text || isNumber(id)) {
+		if (f.Numeric || f.Part != "") && (text || cells.IsNumber(id)) {
 			e.observeTimes(forms, f, a)
 		} else if text {
 			e.observeTexts(forms, a)

@@ -111,11 +111,8 @@ func (e *Encoder) taskLabels(t *schema.Task, rec arrow.Record) (func(row int) fl
 
 // numberAt returns a number of the column that a helper has encoded.
 func (e *Encoder) numberAt(f *schema.Field, row int) float32 {
-	switch c := &e.Cols[0]; {
-	case c.Keys[row] == f.Hash.Missing():
-		return missing
-	case c.Weights != nil:
-		return c.Weights[row]
+	if c := &e.Cols[0]; c.Keys[row] != f.Hash.Missing() {
+		return c.Weight(row)
 	}
-	return 1
+	return missing
 }

@@ -77,7 +77,7 @@ func (e *Encoder) times(f *schema.Field, a arrow.Array) ([]float64, error) {
 		return e.numbers, nil
 	}
 	values, err := e.Floats(a)
-	numbers := isNumber(entries.DataType().ID())
+	numbers := cells.IsNumber(entries.DataType().ID())
 	for r, x := range values {
 		if numbers || math.IsNaN(x) {
 			values[r] = e.TimeOfNumber(r, f, x)
@@ -87,11 +87,6 @@ func (e *Encoder) times(f *schema.Field, a arrow.Array) ([]float64, error) {
 		values[r] = e.checkedTime(r, f, t, wrong, func() string { return cells.Shown(a, r) })
 	}
 	return values, err
-}
-
-// isNumber reports whether a type is that of numbers without a unit.
-func isNumber(id arrow.Type) bool {
-	return arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id)
 }
 
 // TimeOfText returns the time in a row's text.

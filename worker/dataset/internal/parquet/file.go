@@ -30,8 +30,8 @@ import (
 // nothing open: every read is given the file.
 type File struct {
 	Columns []Column
-	// starts are the first rows of the row groups, and the number of all rows.
-	starts []int64
+	// Starts has those of the row groups.
+	arrowipc.Starts
 	// leaves counts the physical columns; chunks has leaf l of row group g at
 	// g*leaves+l.
 	leaves int
@@ -103,7 +103,7 @@ func OpenMapped(in io.ReaderAt, size int64, mapping []Mapped) (*File, error) {
 // newFile keeps of the footer what reading needs, which is a small part of it. end is
 // where the footer begins.
 func newFile(meta *format.FileMetaData, end int64, mapping []Mapped) (*File, error) {
-	f := &File{starts: make([]int64, 1, len(meta.RowGroups)+1), pages: make(map[int][]pageStart), end: end}
+	f := &File{Starts: make([]int64, 1, len(meta.RowGroups)+1), pages: make(map[int][]pageStart), end: end}
 	var err error
 	if f.Columns, f.leaves, err = columnsOf(meta.Schema, mapping); err != nil {
 		return nil, fmt.Errorf("its footer is damaged: %w", err)
@@ -120,7 +120,7 @@ func newFile(meta *format.FileMetaData, end int64, mapping []Mapped) (*File, err
 		if len(group.Columns) != f.leaves || group.NumRows < 0 || group.NumRows > 1<<48 {
 			return nil, fmt.Errorf("its footer is damaged: row group %d has %d rows and %d columns, the schema %d", g, group.NumRows, len(group.Columns), f.leaves)
 		}
-		f.starts = append(f.starts, f.starts[g]+group.NumRows)
+		f.Starts = append(f.Starts, f.Starts[g]+group.NumRows)
 		for l := range group.Columns {
 			c := newChunk(&group.Columns[l], end)
 			c.alwaysCompressed = oldArrow
@@ -149,20 +149,6 @@ func newChunk(c *format.ColumnChunk, end int64) chunk {
 		out.missing = "the footer is damaged"
 	}
 	return out
-}
-
-// Groups returns the number of row groups.
-func (f *File) Groups() int { return len(f.starts) - 1 }
-
-// Rows returns the rows [lo, hi) of the file that row group g has.
-func (f *File) Rows(g int) (lo, hi int64) { return f.starts[g], f.starts[g+1] }
-
-// NumRows returns the number of rows.
-func (f *File) NumRows() int64 { return f.starts[len(f.starts)-1] }
-
-// groupOf returns the row group that has a row.
-func (f *File) groupOf(row int64) int {
-	return sort.Search(f.Groups(), func(g int) bool { return f.starts[g+1] > row })
 }
 
 // pageStart is where a data page begins.

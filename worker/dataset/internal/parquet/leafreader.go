@@ -43,7 +43,7 @@ var errGroupEnd = errors.New("end of the row group")
 
 func (r *leafReader) chunkIndex() int { return r.group*r.f.leaves + r.leaf.index }
 
-func (r *leafReader) groupRows() int64 { return r.f.starts[r.group+1] - r.f.starts[r.group] }
+func (r *leafReader) groupRows() int64 { return r.f.Starts[r.group+1] - r.f.Starts[r.group] }
 
 // enter goes to a page of a row group.
 func (r *leafReader) enter(group int, at pageStart) error {

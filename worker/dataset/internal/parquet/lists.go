@@ -55,7 +55,7 @@ func (r *leafReader) readList(rows int) error {
 			}
 		}
 		if o.lengthOf(begun-1, elements) > arrowipc.ListValuesMax { // the other lists are within the block
-			return fmt.Errorf("row %d: %w", r.f.starts[r.group]+r.row-int64(len(o.offsets)-begun), arrowipc.ErrLongList)
+			return fmt.Errorf("row %d: %w", r.f.Starts[r.group]+r.row-int64(len(o.offsets)-begun), arrowipc.ErrLongList)
 		}
 		if err := r.take(elements, r.defs[from:from+elements], stored); err != nil {
 			return err

@@ -128,9 +128,7 @@ func (r *leafReader) takeIndices(base, n int, present []uint8, stored int) error
 func (o *output) fill(n int) {
 	switch o.mode {
 	case outputIndex:
-		from := len(o.index)
-		o.index = slices.Grow(o.index, n)[:from+n]
-		clear(o.index[from:])
+		o.index = append(o.index, make([]int32, n)...)
 	case outputPlain:
 		o.plain.zeros(n)
 	}

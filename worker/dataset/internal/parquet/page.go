@@ -173,7 +173,7 @@ func (p *page) open(l *leaf, h *pageHeader, c *chunk, body []byte, s *scratch) e
 		if reps < 0 || defs < 0 || reps+defs > len(body) || reps+defs > size {
 			return errors.New("the header of a page is damaged")
 		}
-		if err := errors.Join(p.reps.reset(body[:reps], levelBits(l.repMax)), p.defs.reset(body[reps:reps+defs], levelBits(l.defMax))); err != nil {
+		if err := errors.Join(p.reps.reset(body[:reps], bits.Len8(l.repMax)), p.defs.reset(body[reps:reps+defs], bits.Len8(l.defMax))); err != nil {
 			return err
 		}
 		body, size = body[reps+defs:], size-reps-defs
@@ -210,8 +210,6 @@ func (p *page) open(l *leaf, h *pageHeader, c *chunk, body []byte, s *scratch) e
 	return p.decode(l, encoding, body, s)
 }
 
-func levelBits(levelMax uint8) int { return bits.Len8(levelMax) }
-
 // levels takes levels from the start of a page of version 1.
 func levels(r *runs, levelMax uint8, e format.Encoding, body []byte) ([]byte, error) {
 	if levelMax == 0 {
@@ -224,5 +222,5 @@ func levels(r *runs, levelMax uint8, e format.Encoding, body []byte) ([]byte, er
 	if !ok {
 		return nil, errShort
 	}
-	return body[4+n:], r.reset(body[4:4+n], levelBits(levelMax))
+	return body[4+n:], r.reset(body[4:4+n], bits.Len8(levelMax))
 }

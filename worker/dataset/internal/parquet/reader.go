@@ -77,7 +77,7 @@ func firstRows(spans []Span, n int) (first []Span) {
 }
 
 func (r *Reader) read(in io.ReaderAt, spans []Span) ([]arrow.Array, error) {
-	group := r.f.groupOf(spans[0].First)
+	group := r.f.GroupOf(spans[0].First)
 	return parallel.Map(len(r.columns), either(r.Distant, columnsAtOnce, 1), func(i int) (_ arrow.Array, err error) {
 		c := &r.columns[i]
 		defer func() {
@@ -85,7 +85,7 @@ func (r *Reader) read(in io.ReaderAt, spans []Span) ([]arrow.Array, error) {
 				err = fmt.Errorf("it is damaged: %v", p)
 			}
 			if err != nil {
-				err = fmt.Errorf("row group %d, column %q: %w", c.leaves[0].groupAt(group), c.Name, err)
+				err = fmt.Errorf("row group %d, column %q: %w", max(c.leaves[0].group, group), c.Name, err)
 				for _, l := range c.leaves {
 					l.group = -1 // it has stopped within a page
 				}
@@ -98,9 +98,6 @@ func (r *Reader) read(in io.ReaderAt, spans []Span) ([]arrow.Array, error) {
 // columnsAtOnce bounds the requests of a distant reader.
 const columnsAtOnce = 8
 
-// groupAt returns the row group in which something went wrong.
-func (r *leafReader) groupAt(wanted int) int { return max(r.group, wanted) }
-
 func (c *columnReader) read(in io.ReaderAt, spans []Span, uuids bool) (arrow.Array, error) {
 	for _, l := range c.leaves {
 		l.in.in = in
@@ -110,8 +107,8 @@ func (c *columnReader) read(in io.ReaderAt, spans []Span, uuids bool) (arrow.Arr
 			read = l.readList
 		}
 		for _, s := range spans {
-			group := l.f.groupOf(s.First)
-			if err := l.seek(group, s.First-l.f.starts[group]); err != nil {
+			group := l.f.GroupOf(s.First)
+			if err := l.seek(group, s.First-l.f.Starts[group]); err != nil {
 				return nil, err
 			}
 			if err := read(s.Rows); err != nil {
@@ -181,8 +178,7 @@ func newArray(typ arrow.DataType, n, nulls int, valid []byte, buffers [][]byte, 
 	for _, b := range buffers {
 		all = append(all, memory.NewBufferBytes(b))
 	}
-	data := array.NewData(typ, n, all, children, nulls, 0)
-	return array.MakeFromData(data)
+	return array.MakeFromData(array.NewData(typ, n, all, children, nulls, 0))
 }
 
 // pack makes a bitmap of bytes that are 0 or 1.

@@ -75,42 +75,35 @@ func columnsOf(elements []format.SchemaElement, mapping []Mapped) ([]Column, int
 		return nil, 0, errSchema
 	}
 	leaves, at := 0, 1
-	var parse func(parent *node, depth int) (*node, error)
-	parse = func(parent *node, depth int) (*node, error) {
-		if at >= len(elements) || depth > depthMax {
-			return nil, errSchema
-		}
-		n := &node{SchemaElement: &elements[at], def: parent.def, rep: parent.rep, leaf: -1}
-		at++
-		switch n.RepetitionType.V {
-		case format.Optional:
-			n.def++
-		case format.Repeated:
-			n.def, n.rep = n.def+1, n.rep+1
-		}
-		if n.Type.Valid {
-			n.leaf = leaves
-			leaves++
-			return n, nil
-		}
-		for range n.NumChildren.V {
-			child, err := parse(n, depth+1)
-			if err != nil {
-				return nil, err
+	var addChildren func(parent *node, count int32, depth int) error
+	addChildren = func(parent *node, count int32, depth int) error {
+		for range count {
+			if at >= len(elements) || depth > depthMax {
+				return errSchema
 			}
-			n.children = append(n.children, child)
+			n := &node{SchemaElement: &elements[at], def: parent.def, rep: parent.rep, leaf: -1}
+			at++
+			switch n.RepetitionType.V {
+			case format.Optional:
+				n.def++
+			case format.Repeated:
+				n.def, n.rep = n.def+1, n.rep+1
+			}
+			parent.children = append(parent.children, n)
+			if n.Type.Valid {
+				n.leaf = leaves
+				leaves++
+			} else if err := addChildren(n, n.NumChildren.V, depth+1); err != nil {
+				return err
+			}
 		}
-		return n, nil
+		return nil
 	}
-	var fields []*node
-	for range elements[0].NumChildren.V {
-		top, err := parse(&node{}, 0)
-		if err != nil {
-			return nil, 0, err
-		}
-		fields = append(fields, top)
+	root := new(node)
+	if err := addChildren(root, elements[0].NumChildren.V, 0); err != nil {
+		return nil, 0, err
 	}
-	return flatten(rename(fields, mapping)), leaves, nil
+	return flatten(rename(root.children, mapping)), leaves, nil
 }
 
 func (n *node) is(r format.FieldRepetitionType) bool {
@@ -119,14 +112,8 @@ func (n *node) is(r format.FieldRepetitionType) bool {
 
 // isList reports whether a group is marked as a list or a map.
 func (n *node) isList() bool {
-	switch n.LogicalType.Value.(type) {
-	case *format.ListType, *format.MapType:
-		return true
-	}
-	if !n.ConvertedType.Valid {
-		return false
-	}
-	return n.ConvertedType.V == deprecated.List || n.ConvertedType.V == deprecated.Map || n.ConvertedType.V == deprecated.MapKeyValue
+	_, is := n.LogicalType.Value.(*format.ListType)
+	return is || n.isMap() || n.ConvertedType.Valid && n.ConvertedType.V == deprecated.List
 }
 
 // isMap reports whether a group is marked as a map.

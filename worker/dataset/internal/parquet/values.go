@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"unsafe"
+
+	"github.com/apache/arrow/go/v17/arrow"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/arrowipc"
 )
@@ -83,20 +84,10 @@ func (v *values) gather(from *values, index []int32) error {
 }
 
 func gatherFixed[T uint32 | uint64](dst, src []byte, index []int32) {
-	d, s := words[T](dst), words[T](src)
+	d, s := arrow.GetData[T](dst), arrow.GetData[T](src)
 	for k, i := range index {
 		d[k] = s[i]
 	}
-}
-
-// words reinterprets memory that was allocated for values of this size or larger ones:
-// Go's allocator aligns it.
-func words[T uint32 | uint64 | int32 | int64](b []byte) []T {
-	if len(b) == 0 {
-		return nil
-	}
-	var t T
-	return unsafe.Slice((*T)(unsafe.Pointer(unsafe.SliceData(b))), len(b)/int(unsafe.Sizeof(t)))
 }
 
 // spread moves the last stored values apart: present says which of the last
@@ -118,9 +109,9 @@ func (v *values) spread(present []uint8, stored int) {
 	part := v.fixed[first:]
 	switch v.width {
 	case 4:
-		spread(words[uint32](part), present, stored)
+		spread(arrow.GetData[uint32](part), present, stored)
 	case 8:
-		spread(words[uint64](part), present, stored)
+		spread(arrow.GetData[uint64](part), present, stored)
 	case 1:
 		spread(part, present, stored)
 	default:

@@ -9,18 +9,3 @@ func (f *Field) addUntil(column string, read func(column string) int) {
 		f.Until = &Field{Name: f.Name, Column: column, TimeFormat: f.TimeFormat, Dated: f.Dated, Col: read(column)}
 	}
 }
-
-// ages returns all fields with Until, also those that only identify records.
-func (s *Schema) ages() (all []*Field) {
-	for i := range s.Fields {
-		if f := &s.Fields[i]; f.Until != nil {
-			all = append(all, f)
-		}
-	}
-	for _, f := range s.Identity.Removed {
-		if f.Until != nil {
-			all = append(all, f)
-		}
-	}
-	return all
-}

@@ -33,6 +33,16 @@ func FindColumn(names []string, want string) (int, error) {
 	return 0, errors.New(fault.Unknown("column", want, names))
 }
 
+// ColumnIndex is FindColumn with -1 in place of an error.
+func ColumnIndex(names []string, want string) int {
+	if HasColumn(names, want) { // else FindColumn would compare it with every name, for a suggestion
+		if i, err := FindColumn(names, want); err == nil {
+			return i
+		}
+	}
+	return -1
+}
+
 // SpellingIn returns a function that gives the name which FindColumn finds, or else the wanted one, without searching all names.
 func SpellingIn(names []string) func(want string) string {
 	folded := func(name string) string { return strings.ToLower(strings.ToUpper(normalName(name))) }

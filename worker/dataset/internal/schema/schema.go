@@ -26,6 +26,11 @@ const (
 	TransformStandard                  // likewise
 )
 
+var transforms = map[string]transform{
+	"": TransformNone, "none": TransformNone, "log": TransformLog, "bucket": TransformBucket,
+	job.TransformQuantile: TransformQuantile, job.TransformStandard: TransformStandard,
+}
+
 const (
 	TypeCategorical = "categorical"
 	TypeNumeric     = "numeric"
@@ -128,9 +133,8 @@ type Schema struct {
 	Required  []string
 	// Verbatim says that values are wanted as the file has them, and not for a model.
 	Verbatim bool
-	// DateOrder is job.Data.DateOrder, and Missing the texts of job.Data.Missing that are not there by default.
+	// DateOrder is job.Data.DateOrder.
 	DateOrder string
-	Missing   []string
 	// Negatives is the share of the training split's negatives that is kept, not 0.
 	Negatives float64
 }
@@ -143,7 +147,6 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		s.Normal.Placeholders = d.Scored != nil
 	}
 	s.DateOrder, s.Retrieval = d.DateOrder, d.Retrieval() != nil && len(d.Catalog) > 0
-	s.Missing = slices.DeleteFunc(slices.Clone(d.Missing), func(t string) bool { return t == "" || slices.Contains(job.MissingTexts(), t) })
 	s.MissingIsNegative = slices.Contains(d.MissingIsNegative, s.Label)
 	if d.PositiveLabel != "" {
 		var err error
@@ -220,9 +223,7 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		}
 		s.Shown = append(s.Shown, f)
 	}
-	if s.Negatives = d.NegativeRate; s.Negatives == 0 {
-		s.Negatives = 1
-	}
+	s.Negatives = cmp.Or(d.NegativeRate, 1)
 	s.Required = requiredColumns(d, s)
 	return s, nil
 }
@@ -259,16 +260,18 @@ func (s *Schema) DropLabel() {
 	s.Unlabelled = true
 	s.Label = s.Columns[0]
 	s.Columns = s.Columns[1:]
+	others := []*Field{s.Weight, s.Group, s.Order, s.Delayed, s.Shifted, s.Identity.Group}
 	for i := range s.Fields {
 		s.Fields[i].Col = max(-1, s.Fields[i].Col-1)
+		others = append(others, s.Fields[i].Until)
 	}
-	for _, f := range s.ages() {
-		f.Until.Col--
+	for _, f := range s.Identity.Removed {
+		others = append(others, f, f.Until)
 	}
 	for i := range s.Dense {
 		s.Dense[i].Col--
 	}
-	for _, f := range slices.Concat([]*Field{s.Weight, s.Group, s.Order, s.Delayed, s.Shifted, s.Identity.Group}, s.Identity.Others, s.Identity.Removed, s.Shown) {
+	for _, f := range slices.Concat(others, s.Identity.Others, s.Shown) {
 		if f != nil {
 			f.Col--
 		}
@@ -329,11 +332,7 @@ func newField(j job.Field) (Field, error) {
 	if f.ValuesMax <= 0 {
 		f.ValuesMax = maxValuesDefault
 	}
-	share := j.Share
-	if share == "" {
-		share = j.Name
-	}
-	f.Hash = shard.NewHasher(share)
+	f.Hash = shard.NewHasher(cmp.Or(j.Share, j.Name))
 	switch j.Type {
 	case "", TypeCategorical:
 	case TypeNumeric:
@@ -343,17 +342,8 @@ func newField(j job.Field) (Field, error) {
 	default:
 		return fail("type %q is neither categorical nor numeric nor text", j.Type)
 	}
-	switch j.Transform {
-	case "", "none":
-	case "log":
-		f.Transform = TransformLog
-	case "bucket":
-		f.Transform = TransformBucket
-	case job.TransformQuantile:
-		f.Transform = TransformQuantile
-	case job.TransformStandard:
-		f.Transform = TransformStandard
-	default:
+	var known bool
+	if f.Transform, known = transforms[j.Transform]; !known {
 		return fail("transform %q is none of none, log, bucket, quantile, standard", j.Transform)
 	}
 	switch j.Pooling {

@@ -2,7 +2,6 @@ package source
 
 import (
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -19,7 +18,7 @@ func openText(t *testing.T, text string) (*textFile, input) {
 	if err := os.WriteFile(filepath.Join(d.Root, "train.csv"), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	all := NewFiles(slog.New(slog.DiscardHandler))
+	all := QuietFiles()
 	t.Cleanup(func() { all.Close() })
 	files, err := Resolve(t.Context(), all, d, "train", []string{"train.csv"})
 	if err != nil {

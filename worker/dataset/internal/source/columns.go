@@ -40,7 +40,7 @@ func namesOf(columns []column) []string {
 			if names[i] = c.name; strings.Contains(c.name, ".") {
 				dotted = append(dotted, c.name)
 			}
-		} else if _, err := schema.FindColumn(dotted, c.name); err != nil && !paths[c.name] {
+		} else if schema.ColumnIndex(dotted, c.name) < 0 && !paths[c.name] {
 			names[i], paths[c.name] = c.name, true
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/apache/arrow/go/v17/arrow"
-	"github.com/apache/arrow/go/v17/arrow/array"
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -20,10 +19,10 @@ import (
 // freedoms: lines may end in LF, CRLF or CR, a quote within a value that does not begin
 // with one is an ordinary byte, and so is every quote where the job says so.
 type csvDialect struct {
-	syn    syntax
-	names  []string
-	slots  []int // slots[i] is the column of the record batch that names[i] goes to, -1 for none
-	schema *arrow.Schema
+	syn   syntax
+	names []string
+	slots []int // slots[i] is the column of the record batch that names[i] goes to, -1 for none
+	width int   // how many columns the record batch has
 	// hint says why columns may not be found, or is empty.
 	hint string
 	// titles says that a title may be above the header, and auto that the file tells what its quotes mean.
@@ -36,7 +35,7 @@ type csvDialect struct {
 
 func (c *csvDialect) syntax() *syntax { return &c.syn }
 func (c *csvDialect) decoder() lineDecoder {
-	return &csvDecoder{d: c, columns: make([]texts, c.schema.NumFields())}
+	return &csvDecoder{d: c, columns: make([]texts, c.width)}
 }
 func (c *csvDialect) columns() []string { return c.names }
 
@@ -65,10 +64,10 @@ func openCSV(f File, d job.Data, s *schema.Schema) (Source, error) {
 		}
 		return nil, &fault.InputError{File: f.Path, Line: t.line - 1, Msg: msg}
 	}
-	c.schema = textSchema(s, arrow.BinaryTypes.Binary)
+	c.width = 1 + len(s.Columns)
 	if d.Decimal == "," && !s.Verbatim {
-		for _, column := range c.schema.Fields() {
-			c.commas = append(c.commas, s.ReadsNumbers(column.Name))
+		for _, column := range append([]string{s.Label}, s.Columns...) {
+			c.commas = append(c.commas, s.ReadsNumbers(column))
 		}
 	}
 	return t, nil
@@ -92,16 +91,6 @@ func newCSVDialect(d job.Data) (*csvDialect, error) {
 		c.syn.quotes, c.auto = false, d.Rules >= job.RulesPortable
 	}
 	return c, nil
-}
-
-// textSchema is the schema of a record batch of a text format: the label as
-// text and every column of the given type.
-func textSchema(s *schema.Schema, columns arrow.DataType) *arrow.Schema {
-	fields := []arrow.Field{{Name: s.Label, Type: arrow.BinaryTypes.Binary}}
-	for _, c := range s.Columns {
-		fields = append(fields, arrow.Field{Name: c, Type: columns})
-	}
-	return arrow.NewSchema(fields, nil)
 }
 
 // csvDecoder is the lineDecoder of csv and tsv.
@@ -221,7 +210,7 @@ func (c *csvDecoder) finish() *cells.Records {
 	for i := range columns {
 		columns[i] = c.columns[i].array()
 	}
-	return &cells.Records{Rec: array.NewRecord(c.d.schema, columns, int64(c.rows))}
+	return &cells.Records{Rec: cells.Record(columns, c.rows)}
 }
 
 // offset implements lineDecoder.

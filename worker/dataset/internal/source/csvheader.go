@@ -122,17 +122,16 @@ var delimiterLine = regexp.MustCompile(`(?i)^(?:\x{feff})?"?sep=([\t !#-~])"?\r?
 // endsInReturns reports whether the lines of a file end in CR alone, by the first one.
 func endsInReturns(in io.ReaderAt, start int64) (bool, error) {
 	for size := 4 << 10; ; size = min(16*size, RecordBytesMax) { // every worker reads this
-		head := make([]byte, size)
-		n, err := in.ReadAt(head, start)
-		if err != nil && err != io.EOF {
-			return false, fmt.Errorf("read data: %w", err)
+		head, err := readUpTo(in, start, size)
+		if err != nil {
+			return false, err
 		}
 		var rest []byte // behind the first returns
-		i := bytes.IndexAny(head[:n], "\r\n")
+		i := bytes.IndexAny(head, "\r\n")
 		if i >= 0 {
-			rest = bytes.TrimLeft(head[i:n], "\r")
+			rest = bytes.TrimLeft(head[i:], "\r")
 		}
-		if len(rest) > 0 || n < size || size == RecordBytesMax {
+		if len(rest) > 0 || len(head) < size || size == RecordBytesMax {
 			return i >= 0 && !bytes.HasPrefix(rest, []byte{'\n'}), nil
 		}
 	}

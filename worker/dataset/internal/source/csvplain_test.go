@@ -5,16 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
-
-	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
 
 func TestPlainRecordsKeepTheirPlaceAmongQuotedAndBrokenOnes(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	d := &csvDialect{syn: syntax{delim: ',', quotes: true}, slots: []int{2, -1, 0, 1},
-		schema: textSchema(&schema.Schema{Label: "y", Columns: []string{"a", "b"}}, arrow.BinaryTypes.Binary)}
+	d := &csvDialect{syn: syntax{delim: ',', quotes: true}, slots: []int{2, -1, 0, 1}, width: 3}
 	dec := d.decoder()
 	for _, oneIn := range []int{3, 2000} {
 		dec.reset()

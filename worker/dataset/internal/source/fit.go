@@ -74,11 +74,5 @@ func headless(d job.Data) bool { return d.Header != nil && !*d.Header }
 
 // countFound counts the columns that are among some names.
 func countFound(names, columns []string) int {
-	return len(slices.DeleteFunc(slices.Clone(columns), func(column string) bool {
-		if !schema.HasColumn(names, column) { // FindColumn would compare it with every name, for a suggestion
-			return true
-		}
-		_, err := schema.FindColumn(names, column)
-		return err != nil
-	}))
+	return len(slices.DeleteFunc(slices.Clone(columns), func(column string) bool { return schema.ColumnIndex(names, column) < 0 }))
 }

@@ -38,8 +38,8 @@ func openFormat(f File, d job.Data, s *schema.Schema) (Source, error) {
 		return nil, &fault.InputError{Msg: "data.format: " + fault.Unknown("format", d.Format, job.FormatNames(nil))}
 	}
 	src, err := format.open(f, d, s)
-	if bad := (*fault.InputError)(nil); errors.As(err, &bad) { // the real cause may be that the file has another format
-		other, foreign := Sniff(f, d.Header != nil && !*d.Header)
+	if errors.As(err, new(*fault.InputError)) { // the real cause may be that the file has another format
+		other, foreign := Sniff(f, headless(d))
 		if foreign != nil {
 			return nil, foreign
 		}

@@ -34,12 +34,7 @@ func (g *Grid) Trim() {
 func (g *Grid) Len() int { return len(g.ends) / len(g.Columns) }
 
 // Column returns the place of a column, or -1.
-func (g *Grid) Column(name string) int {
-	if i, err := schema.FindColumn(g.Columns, name); err == nil {
-		return i
-	}
-	return -1
-}
+func (g *Grid) Column(name string) int { return schema.ColumnIndex(g.Columns, name) }
 
 // Cell returns a row's value in a column. A missing value is empty.
 func (g *Grid) Cell(row, column int) string {

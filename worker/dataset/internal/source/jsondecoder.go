@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
-	"github.com/apache/arrow/go/v17/arrow/array"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
@@ -184,11 +183,11 @@ func (j *jsonDecoder) take(c *jsonColumn, read *jsonRead, f *found) error {
 	}
 	switch nested := v[0] == '[' || v[0] == '{'; {
 	case j.d.verbatim && v[0] != '"' && v[0] != 'n', nested && read.whole:
-		c.item(v, 1)
+		c.add(v, 1)
 	case !nested && read.separator != "" && c.lists:
 		c.split(scalar(v), read.separator)
 	case !nested:
-		c.item(scalar(v), 1)
+		c.add(scalar(v), 1)
 	case read.single:
 		return fmt.Errorf("column %q takes one value, and this is %s", read.name, fault.Clip(string(v)))
 	default:
@@ -254,7 +253,7 @@ func (c *jsonColumn) container(column string, n spelling.Node) error {
 		entry, weighted, ok := n.Weighted(i)
 		switch {
 		case ok:
-			c.item(cells.UnsafeBytes(entry.Key), entry.Number)
+			c.add(cells.UnsafeBytes(entry.Key), entry.Number)
 			c.weighted = c.weighted || weighted
 		case n.Kind == spelling.Object:
 			return fmt.Errorf("column %q is an object: name one of its members, such as %q", column, column+"."+item.Name)
@@ -271,20 +270,15 @@ func (c *jsonColumn) container(column string, n spelling.Node) error {
 func (c *jsonColumn) fill(rows int) {
 	for len(c.ends) <= rows {
 		if len(c.values) == int(c.ends[len(c.ends)-1]) {
-			c.item(nil, 1)
+			c.add(nil, 1)
 		}
 		c.ends = append(c.ends, int32(len(c.values)))
 	}
 }
 
-func (c *jsonColumn) item(v []byte, weight float64) {
-	c.features.add(v)
-	c.values = append(c.values, weight)
-}
-
 func (c *jsonColumn) split(text []byte, separator string) {
 	for v := range bytes.SplitSeq(text, []byte(separator)) {
-		c.item(v, 1)
+		c.add(v, 1)
 	}
 }
 
@@ -303,7 +297,7 @@ func (c *jsonColumn) beginLists(separator string) {
 
 // finish implements lineDecoder.
 func (j *jsonDecoder) finish() *cells.Records {
-	fields, columns := make([]arrow.Field, len(j.columns)), make([]arrow.Array, len(j.columns))
+	columns := make([]arrow.Array, len(j.columns))
 	for i := range j.columns {
 		c := &j.columns[i]
 		c.fill(j.rows)
@@ -315,9 +309,8 @@ func (j *jsonDecoder) finish() *cells.Records {
 		default:
 			columns[i] = c.features.array()
 		}
-		fields[i] = arrow.Field{Name: j.d.read[i].name, Type: columns[i].DataType()}
 	}
-	return &cells.Records{Rec: array.NewRecord(arrow.NewSchema(fields, nil), columns, int64(j.rows))}
+	return &cells.Records{Rec: cells.Record(columns, j.rows)}
 }
 
 // offset implements lineDecoder. Messages name the line and the field, but no place in the line.

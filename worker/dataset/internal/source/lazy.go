@@ -101,11 +101,7 @@ func (l *Lazy) Scan(ctx context.Context) ([]*Unit, error) {
 	if err != nil {
 		return nil, err
 	}
-	units, err := src.Scan(ctx)
-	for _, u := range units {
-		u.Src = l
-	}
-	return units, err
+	return scanAs(ctx, src, l)
 }
 
 // Load implements Source.

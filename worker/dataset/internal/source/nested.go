@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
-	"github.com/apache/arrow/go/v17/arrow/array"
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -60,14 +59,19 @@ func shapeOf(f File, d job.Data) (storedShape, error) {
 	if headless(d) || d.Format == job.FormatJSONL || schema.Sparse(d.Format) {
 		return storedShape{}, nil
 	}
+	return readShape(f, d)
+}
+
+// readShape opens a file with named columns only to find them.
+func readShape(f File, d job.Data) (storedShape, error) {
 	src, err := openFormat(f, d, nil)
-	switch src := src.(type) {
-	case *textFile:
-		return storedShape{names: src.dialect.columns()}, err
-	case *tableFile:
-		return storedShape{src.names, src.columns}, err
+	if err != nil {
+		return storedShape{}, err
 	}
-	return storedShape{}, err
+	if t, ok := src.(*tableFile); ok {
+		return storedShape{t.names, t.columns}, nil
+	}
+	return storedShape{names: src.(*textFile).dialect.columns()}, nil
 }
 
 // fieldsOf returns the numbers of the fields of a struct, or of the structs in a list.
@@ -151,13 +155,7 @@ func (s storedShape) make(of *schema.Schema, name string, read func(string) int)
 	return c
 }
 
-func (n *nested) Scan(ctx context.Context) ([]*Unit, error) {
-	units, err := n.Source.Scan(ctx)
-	for _, u := range units {
-		u.Src = n
-	}
-	return units, err
-}
+func (n *nested) Scan(ctx context.Context) ([]*Unit, error) { return scanAs(ctx, n.Source, n) }
 
 // Load makes the columns of each record batch.
 func (n *nested) Load(ctx context.Context, u *Unit, consume func(*cells.Records) error) error {
@@ -174,18 +172,15 @@ func (n *nested) Load(ctx context.Context, u *Unit, consume func(*cells.Records)
 		}
 		trees := map[int][]spelling.Node{}
 		var columns []arrow.Array
-		var fields []arrow.Field
 		for col, c := range n.columns {
 			if c.path != "" && trees[c.at] == nil {
 				trees[c.at] = n.parse(r.Rec.Column(c.at), col, made)
 			}
-			a := c.of(r.Rec, trees[c.at])
-			columns = append(columns, a)
-			fields = append(fields, arrow.Field{Name: c.name, Type: a.DataType(), Nullable: true})
+			columns = append(columns, c.of(r.Rec, trees[c.at]))
 		}
 		slices.SortStableFunc(made.Broken, func(a, b fault.Record) int { return cmp.Compare(a.Row, b.Row) })
 		made.Broken = slices.CompactFunc(made.Broken, func(a, b fault.Record) bool { return a.Row == b.Row })
-		made.Rec = array.NewRecord(arrow.NewSchema(fields, nil), columns, r.Rec.NumRows())
+		made.Rec = cells.Record(columns, int(r.Rec.NumRows()))
 		return consume(made)
 	})
 }

@@ -112,8 +112,8 @@ func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, e
 // tableColumn returns the value that a column of a table has in a file that does not store it: that of its partition, or
 // a missing one if the column was added to the table later. It returns nil for other columns.
 func tableColumn(f *storage.File, own []string, column string) *storage.Partition {
-	i, err := schema.FindColumn(f.Table.Columns, column)
-	if _, absent := schema.FindColumn(own, column); err != nil || absent == nil {
+	i := schema.ColumnIndex(f.Table.Columns, column)
+	if i < 0 || schema.ColumnIndex(own, column) >= 0 {
 		return nil
 	}
 	name := f.Table.Columns[i]
@@ -153,7 +153,7 @@ func withOuterColumns(f File, names []string) []string {
 	if table := f.Found.Table; table != nil {
 		for i, name := range table.Columns {
 			isStruct := i+1 < len(table.Columns) && strings.HasPrefix(table.Columns[i+1], name+".")
-			if _, absent := schema.FindColumn(names, name); absent != nil && !isStruct {
+			if schema.ColumnIndex(names, name) < 0 && !isStruct {
 				names = append(names, name)
 			}
 		}
@@ -166,18 +166,8 @@ func StoredColumns(f File, d job.Data) ([]string, error) {
 	if schema.Sparse(d.Format) {
 		return nil, nil
 	}
-	src, err := openFormat(f, d, nil)
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	switch f := src.(type) {
-	case *textFile:
-		names = f.dialect.columns()
-	case *tableFile:
-		names = f.names
-	}
-	return names, nil
+	shape, err := readShape(f, d)
+	return shape.names, err
 }
 
 // partitioned is a file some of whose columns are those of its folders, or of side tables, or absent.
@@ -204,13 +194,7 @@ func stored(src Source) Source {
 	return src
 }
 
-func (p *partitioned) Scan(ctx context.Context) ([]*Unit, error) {
-	units, err := p.Source.Scan(ctx)
-	for _, u := range units {
-		u.Src = p
-	}
-	return units, err
-}
+func (p *partitioned) Scan(ctx context.Context) ([]*Unit, error) { return scanAs(ctx, p.Source, p) }
 
 // Load puts the columns of the folders and the side tables between those of the file.
 func (p *partitioned) Load(ctx context.Context, u *Unit, consume func(*cells.Records) error) error {
@@ -236,11 +220,7 @@ func (p *partitioned) Load(ctx context.Context, u *Unit, consume func(*cells.Rec
 		for _, j := range p.joins {
 			whole.Matches = append(whole.Matches, j.fill(columns))
 		}
-		fields := make([]arrow.Field, len(columns))
-		for i, c := range columns {
-			fields[i] = arrow.Field{Type: c.DataType(), Nullable: true}
-		}
-		whole.Rec = array.NewRecord(arrow.NewSchema(fields, nil), columns, r.Rec.NumRows())
+		whole.Rec = cells.Record(columns, int(r.Rec.NumRows()))
 		for _, f := range r.Broken {
 			if f.Col >= len(outer) {
 				f.Col = -1

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"log/slog"
 	"maps"
 	"math"
 	"path"
@@ -104,7 +103,7 @@ func loadSideTable(ctx context.Context, d job.Data, i int) (_ *SideTable, err er
 	r := tableReading{spec: d.SideTables[i], data: d}
 	r.data.SideTables, r.data.TestShare, r.data.Header, r.data.Scored = nil, job.Share{}, nil, nil
 	patterns, name := r.spec.Files, fmt.Sprint(d.Rules, d.Missing)
-	in := NewFiles(slog.New(slog.DiscardHandler))
+	in := QuietFiles()
 	defer in.Close() // read only
 	setting, copied := SideTableSetting(i), d.ReadsCopy(i)
 	if copied {
@@ -272,13 +271,8 @@ func (r *tableReading) columns() ([]string, error) {
 
 // add appends the rows of a record batch. A row without a key is left out, because no record can have it.
 func (r *tableReading) add(t *SideTable, opened *Texts, batch *cells.Records) (err error) {
-	bad := func(row int, format string, args ...any) error {
-		where := batch.At(row, -1)
-		where.Msg = fmt.Sprintf(format, args...)
-		return &where
-	}
 	if len(batch.Broken) > 0 {
-		return bad(batch.Broken[0].Row, "%s", batch.Broken[0].Msg)
+		return batch.Bad(batch.Broken[0].Row, -1, "%s", batch.Broken[0].Msg)
 	}
 	texts, numbers := make([]func([]byte, int) []byte, len(t.Columns)), make([]bool, len(t.Columns))
 	for c, name := range t.Columns {
@@ -292,7 +286,7 @@ func (r *tableReading) add(t *SideTable, opened *Texts, batch *cells.Records) (e
 		if hasPlainLists(a) {
 			t.lists[c] = true
 		} else if cells.Example(a.DataType()).Nested() && r.model != nil && !r.model.Unpacks(r.spec.NameOf(name)) {
-			return bad(0, "column %q has maps: give its fields a key, or weights: %s", name, job.WeightsPlain)
+			return batch.Bad(0, -1, "column %q has maps: give its fields a key, or weights: %s", name, job.WeightsPlain)
 		}
 	}
 	var cell []byte
@@ -303,13 +297,13 @@ func (r *tableReading) add(t *SideTable, opened *Texts, batch *cells.Records) (e
 			continue
 		}
 		if int(t.rows.Add(shard.Key(key))) < t.Len() {
-			return bad(row, "the key %s in column %q is repeated: keep one row for each key, such as the newest", fault.Clip(string(cell)), t.Columns[0])
+			return batch.Bad(row, -1, "the key %s in column %q is repeated: keep one row for each key, such as the newest", fault.Clip(string(cell)), t.Columns[0])
 		}
 		for c, text := range texts {
 			cell = text(cell[:0], row)
 			if numbers[c] && r.data.Decimal == "," {
 				if cell, err = WithPoint(nil, cell); err != nil {
-					return bad(row, "column %q: %v", t.Columns[c], err)
+					return batch.Bad(row, -1, "column %q: %v", t.Columns[c], err)
 				}
 			}
 			t.Append(cells.UnsafeString(cell))

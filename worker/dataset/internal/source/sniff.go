@@ -77,10 +77,13 @@ func markBytes(head []byte) (n int) {
 	return n
 }
 
-// readHead returns as much of a file as tells its format.
-func readHead(in io.ReaderAt) ([]byte, error) {
-	head := make([]byte, 64<<10)
-	n, err := in.ReadAt(head, 0)
+// headBytes is as much of a file as tells its format.
+const headBytes = 64 << 10
+
+// readUpTo returns so many bytes from a place on, or fewer at the end of the file.
+func readUpTo(in io.ReaderAt, at int64, size int) ([]byte, error) {
+	head := make([]byte, size)
+	n, err := in.ReadAt(head, at)
 	if err != nil && err != io.EOF {
 		return nil, fmt.Errorf("read data: %w", err)
 	}
@@ -113,7 +116,7 @@ func Sniff(f File, delimited bool) (string, error) {
 		return "", err
 	}
 	defer in.Close() // read only
-	head, err := readHead(in)
+	head, err := readUpTo(in, 0, headBytes)
 	if err != nil {
 		return "", err
 	}
@@ -133,7 +136,7 @@ func otherFormat(f *File, format string) error {
 
 // textStart skips a byte order mark and refuses files that are no text.
 func textStart(in io.ReaderAt, f *File) (int64, error) {
-	head, err := readHead(in)
+	head, err := readUpTo(in, 0, headBytes)
 	if err != nil {
 		return 0, err
 	}

@@ -38,6 +38,15 @@ type Source interface {
 	Load(ctx context.Context, u *Unit, consume func(*cells.Records) error) error
 }
 
+// scanAs is Scan for a source that wraps another, and loads the units in its place.
+func scanAs(ctx context.Context, inner, outer Source) ([]*Unit, error) {
+	units, err := inner.Scan(ctx)
+	for _, u := range units {
+		u.Src = outer
+	}
+	return units, err
+}
+
 // OpenAll opens some files.
 func OpenAll(files []File, d job.Data, s *schema.Schema) (sources []Source, err error) {
 	sources = make([]Source, len(files))
@@ -88,6 +97,14 @@ type Unit struct {
 	first   int
 	// Records counts rows including bad ones.
 	Records int
+}
+
+// Records counts those of some units.
+func Records(units []*Unit) (n int) {
+	for _, u := range units {
+		n += u.Records
+	}
+	return n
 }
 
 // input is an open file.
@@ -143,6 +160,9 @@ func SetCache(setting string) error {
 
 // NewFiles returns the set of the files of some data, which holds on to their copies.
 func NewFiles(log *slog.Logger) *storage.Files { return storage.New(diskCache(), log) }
+
+// QuietFiles is NewFiles without a log.
+func QuietFiles() *storage.Files { return storage.New(diskCache(), slog.New(slog.DiscardHandler)) }
 
 // Find returns the files that the patterns of one split name: in the order of the
 // patterns, the matches of a glob and what a folder holds by name.
@@ -218,8 +238,9 @@ func FindReadable(ctx context.Context, in *storage.Files, d job.Data, split stri
 	if err != nil {
 		return nil, err
 	}
-	if err := checkParts(d, split, len(all)); err != nil {
-		return nil, err
+	if d.InTime() && split == schema.SplitNames[0] && len(all) > job.PartsMax {
+		return nil, &fault.InputError{Msg: fmt.Sprintf("data.train has %d files; with data.order: time it may have %d: "+
+			"join some of them, or train them in several jobs with --from", len(all), job.PartsMax)}
 	}
 	return all, nil
 }
@@ -249,12 +270,4 @@ func FaultOf(err error, about string) error {
 		return input
 	}
 	return fault.Caused{Err: input, Cause: job.CauseUnreachable, Lasts: errors.As(err, new(storage.Expired))}
-}
-
-// checkParts refuses more files than there can be parts.
-func checkParts(d job.Data, split string, files int) error {
-	if d.InTime() && split == schema.SplitNames[0] && files > job.PartsMax {
-		return &fault.InputError{Msg: fmt.Sprintf("data.train has %d files; with data.order: time it may have %d: join some of them, or train them in several jobs with --from", files, job.PartsMax)}
-	}
-	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"math"
 	"regexp"
 	"slices"
@@ -27,7 +26,6 @@ import (
 // by spaces or tabs. Every column of the record batch is a list of {feature,
 // value} pairs.
 type sparseDialect struct {
-	schema *arrow.Schema
 	// fields is for libffm: fields[n] is the column of field number n, -1 for
 	// none. nil for libsvm.
 	fields []int
@@ -55,7 +53,7 @@ const fieldNumberMax = 1 << 20
 
 func (s *sparseDialect) syntax() *syntax { return &s.syn }
 func (s *sparseDialect) decoder() lineDecoder {
-	return &sparseDecoder{d: s, columns: make([]pairs, s.schema.NumFields()-1)}
+	return &sparseDecoder{d: s, columns: make([]pairs, len(s.seen))}
 }
 func (s *sparseDialect) columns() []string { return nil }
 
@@ -68,14 +66,10 @@ var pairList = arrow.ListOf(arrow.StructOf(
 // index ranges (libsvm).
 func newSparseDialect(format string, s *schema.Schema) (*sparseDialect, error) {
 	normal := s.Rules >= job.RulesNormal
-	d := &sparseDialect{schema: textSchema(s, pairList), of: s, seen: make([]atomic.Bool, len(s.Columns)),
-		syn: syntax{delim: ' ', normal: normal, comments: normal}}
-	d.query = -1
+	d := &sparseDialect{of: s, query: -1, seen: make([]atomic.Bool, len(s.Columns)), syn: syntax{delim: ' ', normal: normal, comments: normal}}
 	for c, name := range s.Columns {
 		if s.Group != nil && name == s.Group.Column {
-			fields := d.schema.Fields()
-			fields[1+c].Type = arrow.BinaryTypes.Binary
-			d.schema, d.query = arrow.NewSchema(fields, nil), c
+			d.query = c
 			d.ranges = append(d.ranges, indexRange{lo: 1}) // no feature is in it
 			continue
 		}
@@ -179,7 +173,7 @@ func (s *sparseDecoder) add(record []byte) (col int, msg string) {
 			query = t[len("qid:"):]
 			continue
 		}
-		col, msg = s.addFeature(cells.UnsafeString(t))
+		msg = s.addFeature(cells.UnsafeString(t))
 	}
 	if s.d.query >= 0 {
 		s.queries.add(query)
@@ -188,10 +182,7 @@ func (s *sparseDecoder) add(record []byte) (col int, msg string) {
 		p := &s.columns[i]
 		p.ends = append(p.ends, int32(len(p.values)))
 	}
-	if msg == "" {
-		return -1, ""
-	}
-	return col, msg
+	return -1, msg // the column of the record batch does not say where on the line a feature is
 }
 
 // cutLabel cuts the label off a line. Where labels are not needed, a line may begin with
@@ -204,38 +195,37 @@ func (s *sparseDialect) cutLabel(record []byte) (label, rest []byte) {
 	return label, rest
 }
 
-// addFeature decodes one feature. A fault has no column: the column of the
-// record batch does not say where on the line it is.
-func (s *sparseDecoder) addFeature(t string) (col int, msg string) {
+// addFeature decodes one feature, or says what is wrong with it.
+func (s *sparseDecoder) addFeature(t string) (msg string) {
 	if s.d.fields != nil {
 		number, rest, ok1 := strings.Cut(t, ":")
 		feature, value, ok2 := strings.Cut(rest, ":")
 		n, err := strconv.ParseUint(number, 10, 32)
-		v, msg := parseValue(value)
-		if !ok1 || !ok2 || err != nil || feature == "" || msg != "" {
-			return -1, fmt.Sprintf("%s is not field:feature:value with a field number and a finite value", fault.Clip(strings.Clone(t)))
+		v, finite := parseValue(value)
+		if !ok1 || !ok2 || err != nil || feature == "" || !finite {
+			return fmt.Sprintf("%s is not field:feature:value with a field number and a finite value", fault.Clip(strings.Clone(t)))
 		}
 		if n < uint64(len(s.d.fields)) && s.d.fields[n] >= 0 {
-			s.columns[s.d.fields[n]].add(feature, v)
+			s.columns[s.d.fields[n]].add(cells.UnsafeBytes(feature), v)
 		}
-		return -1, ""
+		return ""
 	}
 	index, value, ok := strings.Cut(t, ":")
 	n, err := strconv.ParseUint(index, 10, 64)
-	v, msg := parseValue(value)
-	if !ok || err != nil || msg != "" {
-		return -1, fmt.Sprintf("%s is not index:value with an integer index and a finite value", fault.Clip(strings.Clone(t)))
+	v, finite := parseValue(value)
+	if !ok || err != nil || !finite {
+		return fmt.Sprintf("%s is not index:value with an integer index and a finite value", fault.Clip(strings.Clone(t)))
 	}
 	for c, r := range s.d.ranges {
 		if r.lo <= n && n <= r.hi {
-			s.columns[c].add(index, v)
+			s.columns[c].add(cells.UnsafeBytes(index), v)
 		}
 	}
-	return -1, ""
+	return ""
 }
 
-func (p *pairs) add(feature string, v float64) {
-	p.features.add(cells.UnsafeBytes(feature))
+func (p *pairs) add(feature []byte, v float64) {
+	p.features.add(feature)
 	p.values = append(p.values, v)
 }
 
@@ -245,20 +235,17 @@ func (p *pairs) array() arrow.Array {
 	values := array.NewData(arrow.PrimitiveTypes.Float64, n,
 		[]*memory.Buffer{nil, memory.NewBufferBytes(arrow.Float64Traits.CastToBytes(p.values))}, nil, 0, 0)
 	pair := array.NewData(pairList.Elem(), n, []*memory.Buffer{nil}, []arrow.ArrayData{p.features.array().Data(), values}, 0, 0)
-	return array.NewListData(array.NewData(pairList, len(p.ends)-1,
-		[]*memory.Buffer{nil, memory.NewBufferBytes(arrow.Int32Traits.CastToBytes(p.ends))}, []arrow.ArrayData{pair}, 0, 0))
+	return array.NewListData(array.NewData(pairList, len(p.ends)-1, int32Buffers(p.ends), []arrow.ArrayData{pair}, 0, 0))
 }
 
 // parseValue parses the value of a feature, which must fit a 32-bit float.
-func parseValue(text string) (v float64, msg string) {
+func parseValue(text string) (v float64, ok bool) {
 	if text == "1" {
-		return 1, ""
+		return 1, true
 	}
 	v, err := decimal.Declared(text, 64)
-	if f := float64(float32(v)); err != nil || math.IsInf(f, 0) || math.IsNaN(f) {
-		return 0, "not a finite number"
-	}
-	return v, ""
+	narrow := float64(float32(v))
+	return v, err == nil && !math.IsInf(narrow, 0) && !math.IsNaN(narrow)
 }
 
 // token cuts the first word off a line; it is nil at the end.
@@ -291,7 +278,7 @@ func (s *sparseDecoder) finish() *cells.Records {
 		}
 		columns = append(columns, s.columns[i].array())
 	}
-	return &cells.Records{Rec: array.NewRecord(s.d.schema, columns, int64(s.rows))}
+	return &cells.Records{Rec: cells.Record(columns, s.rows)}
 }
 
 // offset implements lineDecoder: the label is in front, and features may be
@@ -369,9 +356,6 @@ func EachFeature(ctx context.Context, f File, lines int, yield func(feature stri
 	return context.Cause(ctx)
 }
 
-// labelBytesMax is how far into a file a label is looked for.
-const labelBytesMax = 1 << 16
-
 // StartsWithLabel reports whether the first word of a file is a label: a feature has
 // a colon.
 func StartsWithLabel(f File) (bool, error) {
@@ -384,12 +368,11 @@ func StartsWithLabel(f File) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	head := make([]byte, labelBytesMax)
-	n, err := in.ReadAt(head, start)
-	if err != nil && err != io.EOF {
-		return false, fmt.Errorf("read data: %w", err)
+	head, err := readUpTo(in, start, headBytes)
+	if err != nil {
+		return false, err
 	}
-	words := bytes.Fields(head[:n])
+	words := bytes.Fields(head)
 	return len(words) == 0 || !bytes.ContainsRune(words[0], ':'), nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"github.com/apache/arrow/go/v17/arrow"
-	"github.com/apache/arrow/go/v17/arrow/array"
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -156,16 +155,14 @@ func (t *tableFile) reader(row int64) tableReader {
 
 // consume hands over one record batch. first is the number of its first row in the file.
 func (t *tableFile) consume(columns []arrow.Array, first int64, consume func(*cells.Records) error) error {
-	fields := make([]arrow.Field, len(columns))
 	for i, c := range columns {
 		plain, err := cells.Member(c, t.columns[i].depth)
 		if err != nil {
 			return t.Bad("column %q: %v", t.names[i], err)
 		}
 		columns[i] = plain
-		fields[i] = arrow.Field{Name: t.names[i], Type: plain.DataType(), Nullable: true}
 	}
-	rec := array.NewRecord(arrow.NewSchema(fields, nil), columns, int64(columns[0].Len()))
+	rec := cells.Record(columns, columns[0].Len())
 	return consume(&cells.Records{Rec: rec, At: func(row, _ int) fault.InputError {
 		stored := first + int64(row)
 		if live, ok := t.rows.(liveRows); ok {

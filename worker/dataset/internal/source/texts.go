@@ -79,11 +79,11 @@ func (t *Texts) Column(r *cells.Records, c int) arrow.Array {
 }
 
 // Row returns the cells of record n as the file has them.
-func (t *Texts) Row(r *cells.Records, n int) []string { return t.AppendRows(nil, r, []int{n})[0] }
+func (t *Texts) Row(r *cells.Records, n int) []string { return t.Rows(r, []int{n})[0] }
 
-// AppendRows appends the Row of each of the records. The rows share their memory, because a preview keeps millions of cells,
+// Rows returns the Row of each of the records. The rows share their memory, because a preview keeps millions of cells,
 // and the garbage collector visits every allocation.
-func (t *Texts) AppendRows(rows [][]string, r *cells.Records, records []int) [][]string {
+func (t *Texts) Rows(r *cells.Records, records []int) (rows [][]string) {
 	width := len(t.Schema.Fields)
 	texts := make([]string, len(records)*width)
 	for c := 0; c < width && len(records) > 0; c++ {
@@ -125,10 +125,7 @@ func CheckMembers(d job.Data, columns []string, files []File) (unknown error) {
 		if err != nil {
 			return err
 		}
-		columns = slices.DeleteFunc(slices.Clone(columns), func(c string) bool {
-			_, err := schema.FindColumn(names, c)
-			return err == nil
-		})
+		columns = slices.DeleteFunc(slices.Clone(columns), func(c string) bool { return schema.ColumnIndex(names, c) >= 0 })
 		if len(columns) == 0 {
 			return nil
 		}

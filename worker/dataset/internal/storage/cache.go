@@ -221,8 +221,7 @@ func (c *Cache) look(n int64) error {
 		if err != nil || !e.IsDir() || !madeByCache(dir) {
 			continue // deleted meanwhile, or not ours
 		}
-		one := idle{dir: dir, used: info.ModTime()}
-		one.size = sizeOf(one.dir)
+		one := idle{dir: dir, size: sizeOf(dir), used: info.ModTime()}
 		c.used += one.size
 		all = append(all, one)
 	}

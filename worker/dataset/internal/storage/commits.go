@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"path"
 	"regexp"
 	"strconv"
@@ -129,11 +128,7 @@ func readBatch(in io.Reader, committed map[string]bool) error {
 		if err := json.Unmarshal(lines.Bytes(), &entry); err != nil {
 			return errors.Join(lines.Err(), err)
 		}
-		name := path.Base(entry.Path)
-		if plain, err := url.PathUnescape(name); err == nil {
-			name = plain
-		}
-		committed[name] = entry.Action != "delete"
+		committed[unescape(path.Base(entry.Path))] = entry.Action != "delete"
 	}
 	return lines.Err()
 }

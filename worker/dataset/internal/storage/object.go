@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"context"
 	"io"
 
@@ -38,7 +39,7 @@ type direct struct {
 
 // ReadAt implements io.ReaderAt.
 func (d direct) ReadAt(b []byte, off int64) (int, error) {
-	to := &into{b}
+	to := bytes.NewBuffer(b[:0]) // which writes over b
 	err := d.copy(d.life, to, off, int64(len(b)))
-	return len(b) - len(to.rest), err
+	return to.Len(), err
 }

@@ -120,7 +120,7 @@ func (p *pieces) readAhead(off, n int64) {
 // readAlone reads past the cache.
 func (p *pieces) readAlone(b []byte, off int64) error {
 	if len(b) >= aloneBytes {
-		return p.copy(p.life, &into{b}, off, int64(len(b)))
+		return p.copy(p.life, bytes.NewBuffer(b[:0]), off, int64(len(b)))
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -133,13 +133,4 @@ func (p *pieces) readAlone(b []byte, off int64) error {
 	}
 	copy(b, p.alone[off-p.aloneAt:])
 	return nil
-}
-
-// into writes over a slice.
-type into struct{ rest []byte }
-
-func (w *into) Write(b []byte) (int, error) {
-	n := copy(w.rest, b)
-	w.rest = w.rest[n:]
-	return n, nil
 }
