@@ -176,7 +176,7 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 		if err := synthetic.Check(d.Synthetic.WithDefaults()); err != nil {
 			return nil, err
 		}
-		fields = synthetic.Fields(*d.Synthetic)
+		fields = d.Synthetic.Fields()
 	}
 	sc, err := schema.New(d, fields)
 	if err != nil {

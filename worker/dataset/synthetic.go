@@ -1,9 +1,6 @@
 package dataset
 
-import (
-	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset/internal/synthetic"
-)
+import "github.com/fathom-train/fathom/proto/job"
 
 // PlantedWidth is the width of one field's latent vectors in the teacher.
 type PlantedWidth struct {
@@ -35,4 +32,4 @@ func (s *Set) TeacherAUC() (float64, bool) {
 }
 
 // SyntheticFields returns the fields of generated data.
-func SyntheticFields(s job.Synthetic) []job.Field { return synthetic.Fields(s) }
+func SyntheticFields(s job.Synthetic) []job.Field { return s.Fields() }

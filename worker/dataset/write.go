@@ -32,15 +32,14 @@ func WriteSynthetic(ctx context.Context, dir string, s job.Synthetic, format str
 	if err != nil {
 		return err
 	}
-	open, ok := map[string]func(io.WriteSeeker, *arrow.Schema) (RecordWriter, error){
-		"csv": newCSVWriter, "parquet": newParquetWriter, "arrow": newArrowWriter}[format]
+	open, ok := recordWriters[format]
 	if !ok {
 		return &InputError{Msg: fault.Unknown("output format", format, []string{"csv", "parquet", "arrow"})}
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("write synthetic data: %w", err)
 	}
-	sc, err := schema.New(job.Data{}, synthetic.Fields(s))
+	sc, err := schema.New(job.Data{}, s.Fields())
 	if err != nil {
 		return err
 	}
@@ -101,12 +100,13 @@ func NewParquetFile(w io.Writer, s *arrow.Schema, plain ...string) RecordWriter 
 	return parquet.NewWriter(w, s, plain...)
 }
 
-func newParquetWriter(w io.WriteSeeker, s *arrow.Schema) (RecordWriter, error) {
-	return NewParquetFile(w, s), nil
-}
-
-func newArrowWriter(w io.WriteSeeker, s *arrow.Schema) (RecordWriter, error) {
-	return ipc.NewFileWriter(w, ipc.WithSchema(s))
+// recordWriters begin the files of synthetic data, by their formats.
+var recordWriters = map[string]func(io.WriteSeeker, *arrow.Schema) (RecordWriter, error){
+	"csv":     newCSVWriter,
+	"parquet": func(w io.WriteSeeker, s *arrow.Schema) (RecordWriter, error) { return NewParquetFile(w, s), nil },
+	"arrow": func(w io.WriteSeeker, s *arrow.Schema) (RecordWriter, error) {
+		return ipc.NewFileWriter(w, ipc.WithSchema(s))
+	},
 }
 
 // csvWriter writes integers with a header; null is empty.
@@ -163,7 +163,7 @@ func dataYAML(t *synthetic.Teacher, format string) string {
 		}
 	}
 	b.WriteString("label: label\nfields:\n")
-	for _, f := range synthetic.Fields(s) {
+	for _, f := range s.Fields() {
 		if f.Type == schema.TypeNumeric {
 			fmt.Fprintf(&b, "- {name: %s, type: numeric, transform: %s}\n", f.Name, f.Transform)
 		} else if s.LongTail {

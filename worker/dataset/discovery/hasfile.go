@@ -3,10 +3,12 @@ package discovery
 import (
 	"context"
 	"os"
+	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
 )
 
 // HasFile reports whether a file or an object is among the files of the data, under any of its names.
@@ -17,13 +19,9 @@ func HasFile(ctx context.Context, d job.Data, location string) bool {
 		// Files that cannot be listed cannot be read either, and their reader reports why.
 		files, _ := source.Find(ctx, in, d, "", []string{pattern})
 		for _, f := range files {
-			if sameFile(f.Name, location) {
+			isSide := func(side storage.Side) bool { return sameFile(side.Name, location) }
+			if sameFile(f.Name, location) || slices.ContainsFunc(f.Sides, isSide) {
 				return true
-			}
-			for _, side := range f.Sides {
-				if sameFile(side.Name, location) {
-					return true
-				}
 			}
 		}
 	}

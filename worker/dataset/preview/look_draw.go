@@ -141,12 +141,8 @@ func (d drawing) draw(ctx context.Context, opened *source.Texts, columns []strin
 
 // choose draws from the next record batch. good says that some of its records could be cut into columns.
 func (d drawing) choose(r *cells.Records, wanted int) (records []int, good bool) {
-	broken := make(map[int]bool, len(r.Broken))
-	for _, b := range r.Broken {
-		broken[b.Row] = true
-	}
 	for n := range int(r.Rec.NumRows()) {
-		if broken[n] {
+		if r.IsBroken(n) {
 			continue
 		}
 		good = true

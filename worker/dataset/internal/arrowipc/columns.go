@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/apache/arrow/go/v17/arrow"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 )
 
 // Column is a top-level field of the schema, or a field of a struct below one.
@@ -83,16 +85,8 @@ func (n node) project(path []int, extensions bool) node {
 		n.result = &arrow.DictionaryType{IndexType: t.IndexType, ValueType: fields[0].Type}
 	case *arrow.StructType:
 		n.result = arrow.StructOf(fields...)
-	case *arrow.ListType, *arrow.MapType:
-		n.result = arrow.ListOf(fields[0].Type)
-	case *arrow.LargeListType:
-		n.result = arrow.LargeListOf(fields[0].Type)
-	case *arrow.ListViewType:
-		n.result = arrow.ListViewOf(fields[0].Type)
-	case *arrow.LargeListViewType:
-		n.result = arrow.LargeListViewOf(fields[0].Type)
-	case *arrow.FixedSizeListType:
-		n.result = arrow.FixedSizeListOf(t.Len(), fields[0].Type)
+	case arrow.ListLikeType:
+		n.result = cells.ListLike(t, fields[0].Type)
 	case *arrow.RunEndEncodedType:
 		n.result = arrow.RunEndEncodedOf(fields[0].Type, fields[1].Type)
 	default:

@@ -5,6 +5,7 @@ package cells
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"unsafe"
 
@@ -42,6 +43,12 @@ func Record(columns []arrow.Array, rows int) arrow.Record {
 		fields[i] = arrow.Field{Type: c.DataType(), Nullable: true}
 	}
 	return array.NewRecord(arrow.NewSchema(fields, nil), columns, int64(rows))
+}
+
+// IsBroken reports whether a row is among the Broken ones.
+func (r *Records) IsBroken(row int) bool {
+	_, found := slices.BinarySearchFunc(r.Broken, row, func(b fault.Record, row int) int { return b.Row - row })
+	return found
 }
 
 // Matches says how the keys of a record batch were found in a side table.

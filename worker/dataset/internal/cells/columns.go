@@ -25,19 +25,24 @@ func Member(a arrow.Array, depth int) (arrow.Array, error) {
 	if err != nil {
 		return nil, err
 	}
-	typ := arrow.DataType(arrow.ListOf(values.DataType()))
-	switch t := a.DataType().(type) {
-	case *arrow.LargeListType:
-		typ = arrow.LargeListOf(values.DataType())
-	case *arrow.ListViewType:
-		typ = arrow.ListViewOf(values.DataType())
-	case *arrow.LargeListViewType:
-		typ = arrow.LargeListViewOf(values.DataType())
-	case *arrow.FixedSizeListType:
-		typ = arrow.FixedSizeListOf(t.Len(), values.DataType())
-	}
+	typ := ListLike(a.DataType(), values.DataType())
 	data := array.NewData(typ, a.Len(), a.Data().Buffers(), []arrow.ArrayData{values.Data()}, a.NullN(), a.Data().Offset())
 	return PlainArray(array.MakeFromData(data))
+}
+
+// ListLike returns the type of a list that has the layout of another list or map, and other elements.
+func ListLike(list, element arrow.DataType) arrow.DataType {
+	switch t := list.(type) {
+	case *arrow.LargeListType:
+		return arrow.LargeListOf(element)
+	case *arrow.ListViewType:
+		return arrow.ListViewOf(element)
+	case *arrow.LargeListViewType:
+		return arrow.LargeListViewOf(element)
+	case *arrow.FixedSizeListType:
+		return arrow.FixedSizeListOf(t.Len(), element)
+	}
+	return arrow.ListOf(element)
 }
 
 // Example returns the tree of a cell that a column of some type could have.

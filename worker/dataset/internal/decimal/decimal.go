@@ -60,3 +60,12 @@ func short(text string) (x float64, ok bool) {
 // Declared is Parse for a value that a job has declared to be a number. It also takes Go's syntax, with which released models
 // were trained.
 func Declared(text string, bits int) (float64, error) { return strconv.ParseFloat(text, bits) }
+
+// LeadingDigits returns the digits that a text begins with.
+func LeadingDigits(v []byte) []byte {
+	n := 0
+	for n < len(v) && v[n] >= '0' && v[n] <= '9' {
+		n++
+	}
+	return v[:n]
+}

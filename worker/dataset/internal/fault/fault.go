@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/proto/text"
-	"github.com/fathom-train/fathom/worker/dataset/internal/storage"
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // ErrChanged is wrapped by errors about a file that is not what it was when
 // the set was opened. Training on it would not be reproducible.
-var ErrChanged = storage.ErrChanged
+var ErrChanged = bucket.ErrChanged
 
 // InputError is a fault in the data or in how the job describes it: where it
 // is and what was expected. Line and Column count from 1, Column in bytes; 0

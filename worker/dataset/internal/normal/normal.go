@@ -15,7 +15,9 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/unicode15"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
+	"github.com/fathom-train/fathom/worker/dataset/internal/tokens"
 )
 
 // Normalizer gives the spellings of one categorical value one text, whatever program
@@ -164,7 +166,7 @@ func hasZero(w uint64) uint64 { return (w - 0x0101010101010101) &^ w & 0x8080808
 
 // form is value without the texts that mean that there is none.
 func (n *Normalizer) form(buf *[]byte, v []byte) []byte {
-	if ascii(v) {
+	if tokens.IsASCII(cells.UnsafeString(v)) {
 		v = bytes.TrimSpace(v)
 	} else {
 		if !utf8.Valid(v) {
@@ -192,14 +194,6 @@ func (n *Normalizer) form(buf *[]byte, v []byte) []byte {
 	return plainNumber(buf, v)
 }
 
-func ascii(v []byte) bool {
-	var all byte
-	for _, b := range v {
-		all |= b
-	}
-	return all < utf8.RuneSelf
-}
-
 // noBreakSpace is in text that was copied from a web page.
 var noBreakSpace = []byte("\u00a0")
 
@@ -219,14 +213,14 @@ const (
 // returned as it is.
 func plainNumber(buf *[]byte, v []byte) []byte {
 	rest, negative := bytes.CutPrefix(v, []byte{'-'})
-	whole := digits(rest)
+	whole := decimal.LeadingDigits(rest)
 	if len(whole) == 0 || len(whole) > 1 && whole[0] == '0' || len(v) > numberBytesMax {
 		return v
 	}
 	rest = rest[len(whole):]
 	var fraction []byte
 	if len(rest) > 0 && rest[0] == '.' {
-		if fraction = digits(rest[1:]); len(fraction) == 0 {
+		if fraction = decimal.LeadingDigits(rest[1:]); len(fraction) == 0 {
 			return v
 		}
 		rest = rest[1+len(fraction):]
@@ -243,15 +237,6 @@ func plainNumber(buf *[]byte, v []byte) []byte {
 		return v[:len(v)-len(fraction)-min(1, len(fraction))]
 	}
 	return appendShifted(buf, negative, append(slices.Clip(whole), significant...), len(whole)+exponent)
-}
-
-// digits returns the digits that a text begins with.
-func digits(v []byte) []byte {
-	n := 0
-	for n < len(v) && v[n] >= '0' && v[n] <= '9' {
-		n++
-	}
-	return v[:n]
 }
 
 // exponentOf parses the exponent at the end of a number: none, or one that programs

@@ -3,6 +3,8 @@ package normal
 import (
 	"bytes"
 	"time"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
 // timestampBytes is the length of a date and a time of day without a fraction or a zone.
@@ -16,7 +18,7 @@ func plainTimestamp(buf *[]byte, v []byte) []byte {
 	}
 	zone := v[timestampBytes:]
 	if rest, ok := bytes.CutPrefix(zone, []byte{'.'}); ok {
-		fraction := digits(rest)
+		fraction := decimal.LeadingDigits(rest)
 		if len(fraction) > 9 {
 			return nil // finer than a time.Time
 		}

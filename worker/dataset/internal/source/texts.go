@@ -101,12 +101,8 @@ var errEnough = errors.New("enough records")
 // EachRecord calls f with every record of a unit until it returns false. bad says that the record could not be cut into columns.
 func (u *Unit) EachRecord(ctx context.Context, f func(r *cells.Records, n int, bad bool) bool) error {
 	err := u.Src.Load(ctx, u, func(r *cells.Records) error {
-		broken := make(map[int]bool, len(r.Broken))
-		for _, b := range r.Broken {
-			broken[b.Row] = true
-		}
 		for n := range int(r.Rec.NumRows()) {
-			if !f(r, n, broken[n]) {
+			if !f(r, n, r.IsBroken(n)) {
 				return errEnough
 			}
 		}

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
 // The forms of values. Each value has a kind, which for a time is its layout, such as "yyyy-mm-ddThh:mm:ss+01:00".
@@ -154,7 +156,7 @@ func parse(v []byte) (x value) {
 	}
 	x.whole, x.zone = v[:n], v[n:]
 	if rest, ok := bytes.CutPrefix(x.zone, []byte{'.'}); ok && kind != Date {
-		if n = leadingDigits(rest); n == 0 {
+		if n = len(decimal.LeadingDigits(rest)); n == 0 {
 			return x
 		}
 		x.after, x.zone = rest[:n], rest[n:]
@@ -176,7 +178,7 @@ func wholeOf(v []byte) (kind string, n int) {
 		}
 	}
 	rest := bytes.TrimPrefix(v, []byte{'-'})
-	if n = leadingDigits(rest); n == 0 || n > 1 && rest[0] == '0' {
+	if n = len(decimal.LeadingDigits(rest)); n == 0 || n > 1 && rest[0] == '0' {
 		return Text, 0
 	}
 	return Number, len(v) - len(rest) + n
@@ -196,10 +198,3 @@ func fits(v []byte, layout string) bool {
 }
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
-
-func leadingDigits(v []byte) (n int) {
-	for n < len(v) && isDigit(v[n]) {
-		n++
-	}
-	return n
-}

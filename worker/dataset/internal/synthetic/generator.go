@@ -192,9 +192,8 @@ func (g *Generated) Name() string { return "synthetic " + schema.SplitNames[g.sp
 // Scan implements source.
 func (g *Generated) Scan(context.Context) ([]*source.Unit, error) {
 	var units []*source.Unit
-	for lo := int64(0); lo < g.Rows; lo += source.BlockRows {
-		hi := min(lo+source.BlockRows, g.Rows)
-		units = append(units, &source.Unit{Src: g, Lo: lo, Hi: hi, Records: int(hi - lo)})
+	for int64(len(units))*source.BlockRows < g.Rows {
+		units = append(units, source.Rows(g, g.Rows, len(units)))
 	}
 	return units, nil
 }

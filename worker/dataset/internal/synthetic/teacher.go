@@ -90,10 +90,6 @@ func Check(s job.Synthetic) error {
 	return nil
 }
 
-// Fields returns the fields of generated data: the numeric ones i1,
-// i2, ... as buckets, then the categorical ones c1, c2, ...
-func Fields(s job.Synthetic) []job.Field { return s.Fields() }
-
 // NewTeacher makes the hidden model of a seed and scales it, so that the share
 // of positives and the attainable AUC do not depend on the sizes chosen.
 func NewTeacher(s job.Synthetic) (*Teacher, error) {
@@ -102,7 +98,7 @@ func NewTeacher(s job.Synthetic) (*Teacher, error) {
 		return nil, err
 	}
 	t := &Teacher{Conf: s, dim: s.TeacherDim}
-	columns := Fields(s)
+	columns := s.Fields()
 	widths := plantedWidths(s.TeacherDim)
 	order := random.Stream(s.Seed, random.Teacher, 0, 0, 0)
 	cards := cardinalities(s)

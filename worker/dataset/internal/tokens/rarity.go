@@ -79,10 +79,7 @@ func (r *Rarity) Weigh(t *Terms, text string) {
 
 // countWords leaves the different words of a text, weighted by their occurrences.
 func (t *Terms) countWords(text string) {
-	t.words = t.words[:0]
-	for word := range Of(text) {
-		t.words = append(t.words, word)
-	}
+	t.words = slices.AppendSeq(t.words[:0], Of(text))
 	t.Texts, t.Weights, t.order = t.Texts[:0], t.Weights[:0], t.order[:0]
 	t.clearSlots()
 	for _, word := range t.words {
