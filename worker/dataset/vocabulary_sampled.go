@@ -99,7 +99,8 @@ func (v *vocabulary) facts() []valueFacts {
 		f := &v.fields[i]
 		all[i] = valueFacts{Largest: f.largest, Records: f.records, Missing: f.missing, Several: f.several, Summary: f.summary}
 		if !told[f.words] {
-			told[f.words], all[i].Samples[0] = true, sampleFacts{Level: f.words.known.level, Keys: f.words.known.keys()}
+			told[f.words] = true
+			all[i].Samples[0] = sampleFacts{Level: f.words.known.level, Keys: f.words.known.keys()}
 			all[i].Occurrences = f.words.occurrences.facts()
 			for split := range f.words.counted {
 				all[i].Counted[split] = f.words.counted[split].facts()

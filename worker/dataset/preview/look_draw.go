@@ -77,7 +77,8 @@ func (t *Table) drawings(files []lookedFile, want int) (chosen []drawing) {
 			offset = len(f.units) - 1
 		}
 		some := f.someUnits(int((units*own+all-1)/all), records, offset)
-		left, wanted := source.Records(some), make(chan int, 1)
+		left := source.Records(some)
+		wanted := make(chan int, 1)
 		wanted <- records
 		for _, u := range some {
 			d := drawing{Unit: u, seed: uint64(i), left: left, before: wanted, after: make(chan int, 1)}
