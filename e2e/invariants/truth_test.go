@@ -46,7 +46,7 @@ var truthTasks = []string{"label: y", "tasks: [{name: y, type: regression}]", `t
 
 func drawShop(t *testing.T, number int, c change) *shop {
 	w := &shop{T: t, Rand: rand.New(rand.NewPCG(uint64(drawn.Pick(number, 200, 1000)), uint64(number))), task: truthTasks[drawn.Pick(number, 201, 3)],
-		users: 200, items: 40, prices: 1000, names: [3]string{"user", "item", "price"}, sets: []string{fmt.Sprint("spec.defaults=", 1+drawn.Pick(number, 202, 2))}}
+		users: 200, items: 40, prices: 1000, names: [3]string{"user", "item", "price"}, sets: []string{"spec.defaults=" + []string{"none", "2"}[drawn.Pick(number, 202, 2)]}}
 	if drawn.Pick(number, 203, 2) == 0 && !c.copies || c.merges { // equal records are natural
 		w.users, w.items, w.prices = 40, 20, 3
 	}
