@@ -109,6 +109,9 @@ func (l *leader) join(r *proto.NodeReport) (*joinStream, error) {
 		if n != nil && n.stream != nil {
 			close(n.stream.closed)
 		}
+		if running := l.active(); n != nil && running != nil {
+			running.entry.countRestart(n.name)
+		}
 		n = &node{name: r.GetNode(), role: r.GetRole(), incarnation: r.GetIncarnation()}
 		l.nodes[n.name] = n
 		l.log.Info("node joins", "node", n.name, "role", n.role, "address", r.GetAddress())

@@ -115,6 +115,31 @@ func TestNewerProcessOfANodeReplacesTheOlder(t *testing.T) {
 	})
 }
 
+func TestAJobCountsTheProcessesThatWereReplacedWhileItRan(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *cluster) {
+		c.coordinator("c0")
+		c.servers("c0")
+		c.worker("w", simWorker{digest: "d", blocked: true}, "c0")
+		ctl := c.control("c0")
+		start := func(incarnation uint64) {
+			if _, err := c.join(t, "c0", &proto.NodeReport{Node: "other", Role: "worker", Build: control.Build(), Incarnation: incarnation}).Recv(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		synctest.Wait()
+		start(1)
+		start(2) // before the job
+		name := submit(t, ctl, spec(t, "restarts", nil))
+		await(t, ctl, name, func(s *proto.JobStatus) bool { return s.GetPhase() > proto.Phase_PHASE_PENDING })
+		start(2) // only a new stream
+		start(3)
+		s, err := ctl.Status(t.Context(), name)
+		if got := s.GetRestarts(); err != nil || len(got) != 1 || got["other"] != 1 {
+			t.Errorf("restarts %v, error %v; want one of the node other", got, err)
+		}
+	})
+}
+
 func TestReportsOfNobodyAreRefused(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		c.coordinator("c0")

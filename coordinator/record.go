@@ -221,6 +221,16 @@ type entry struct {
 	// asked caches spec.cluster. publication is set while the model is on its way to submitted.Publish.
 	asked       job.Cluster
 	publication *follower.Publication
+	// restarts counts, by node, the processes that were replaced while the job ran under this leader.
+	restarts map[string]uint32
+}
+
+// countRestart notes that a node has come back as a new process.
+func (e *entry) countRestart(node string) {
+	if e.restarts == nil {
+		e.restarts = map[string]uint32{}
+	}
+	e.restarts[node]++
 }
 
 // id names this run of the job towards servers and workers: a name may be used

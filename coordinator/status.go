@@ -51,6 +51,7 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 		s.Snapshot = e.snapshot
 	}
 	s.Owner = e.submitted.Owner
+	s.Restarts = maps.Clone(e.restarts)
 	s.Detail = l.detail(e, now)
 	s.Publication = l.publicationOf(e)
 	if e == l.outdated {

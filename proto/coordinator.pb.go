@@ -10,12 +10,11 @@
 package proto
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -2069,9 +2068,11 @@ type JobStatus struct {
 	Owner       string `protobuf:"bytes,140,opt,name=owner,proto3" json:"owner,omitempty"`
 	CancelledBy string `protobuf:"bytes,141,opt,name=cancelled_by,json=cancelledBy,proto3" json:"cancelled_by,omitempty"`
 	// These two are only in answers about one job. foreign says that it belongs to somebody other than the caller.
-	Foreign       bool     `protobuf:"varint,142,opt,name=foreign,proto3" json:"foreign,omitempty"`
-	Namesakes     []string `protobuf:"bytes,143,rep,name=namesakes,proto3" json:"namesakes,omitempty"` // the other people who have a job of this name
-	Versions      []byte   `protobuf:"bytes,160,opt,name=versions,proto3" json:"versions,omitempty"`   // JSON of the version.Info of the coordinator under which the training has ended
+	Foreign   bool     `protobuf:"varint,142,opt,name=foreign,proto3" json:"foreign,omitempty"`
+	Namesakes []string `protobuf:"bytes,143,rep,name=namesakes,proto3" json:"namesakes,omitempty"` // the other people who have a job of this name
+	Versions  []byte   `protobuf:"bytes,160,opt,name=versions,proto3" json:"versions,omitempty"`   // JSON of the version.Info of the coordinator under which the training has ended
+	// restarts counts, by node, the new processes that the leading coordinator has seen while the job ran.
+	Restarts      map[string]uint32 `protobuf:"bytes,170,rep,name=restarts,proto3" json:"restarts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2473,6 +2474,13 @@ func (x *JobStatus) GetNamesakes() []string {
 func (x *JobStatus) GetVersions() []byte {
 	if x != nil {
 		return x.Versions
+	}
+	return nil
+}
+
+func (x *JobStatus) GetRestarts() map[string]uint32 {
+	if x != nil {
+		return x.Restarts
 	}
 	return nil
 }
@@ -6631,7 +6639,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04zone\x18\x1d \x01(\tR\x04zone\x12\x18\n" +
 	"\aavoided\x18\x1e \x01(\tR\aavoided\x12\x14\n" +
 	"\x05lanes\x18\x1f \x01(\rR\x05lanes\x12\x14\n" +
-	"\x05speed\x18  \x01(\x01R\x05speed\"\xca\x0e\n" +
+	"\x05speed\x18  \x01(\x01R\x05speed\"\xc8\x0f\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x16\n" +
@@ -6696,7 +6704,11 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\fcancelled_by\x18\x8d\x01 \x01(\tR\vcancelledBy\x12\x19\n" +
 	"\aforeign\x18\x8e\x01 \x01(\bR\aforeign\x12\x1d\n" +
 	"\tnamesakes\x18\x8f\x01 \x03(\tR\tnamesakes\x12\x1b\n" +
-	"\bversions\x18\xa0\x01 \x01(\fR\bversions\"\xd2\x01\n" +
+	"\bversions\x18\xa0\x01 \x01(\fR\bversions\x12?\n" +
+	"\brestarts\x18\xaa\x01 \x03(\v2\".fathom.v1.JobStatus.RestartsEntryR\brestarts\x1a;\n" +
+	"\rRestartsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xd2\x01\n" +
 	"\n" +
 	"FinalStage\x12\x1a\n" +
 	"\bmeasured\x18\x01 \x01(\tR\bmeasured\x12\x18\n" +
@@ -7185,7 +7197,7 @@ func file_proto_coordinator_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_coordinator_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
+var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
 var file_proto_coordinator_proto_goTypes = []any{
 	(Phase)(0),                // 0: fathom.v1.Phase
 	(Role)(0),                 // 1: fathom.v1.Role
@@ -7256,7 +7268,8 @@ var file_proto_coordinator_proto_goTypes = []any{
 	(*EvaluationBlock)(nil),   // 66: fathom.v1.EvaluationBlock
 	(*EvaluationAck)(nil),     // 67: fathom.v1.EvaluationAck
 	(*Fence)(nil),             // 68: fathom.v1.Fence
-	nil,                       // 69: fathom.v1.Score.ValuesEntry
+	nil,                       // 69: fathom.v1.JobStatus.RestartsEntry
+	nil,                       // 70: fathom.v1.Score.ValuesEntry
 }
 var file_proto_coordinator_proto_depIdxs = []int32{
 	28, // 0: fathom.v1.ListReply.jobs:type_name -> fathom.v1.JobStatus
@@ -7282,84 +7295,85 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	30, // 20: fathom.v1.JobStatus.publication:type_name -> fathom.v1.Publication
 	19, // 21: fathom.v1.JobStatus.resharding:type_name -> fathom.v1.Resharding
 	29, // 22: fathom.v1.JobStatus.final_stage:type_name -> fathom.v1.FinalStage
-	37, // 23: fathom.v1.FinalStage.level:type_name -> fathom.v1.Calibration
-	69, // 24: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
-	37, // 25: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
-	36, // 26: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
-	35, // 27: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
-	37, // 28: fathom.v1.Calibration.tasks:type_name -> fathom.v1.Calibration
-	39, // 29: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
-	46, // 30: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
-	50, // 31: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
-	45, // 32: fathom.v1.NodeReport.remote_task:type_name -> fathom.v1.RemoteTaskReport
-	4,  // 33: fathom.v1.RemoteTask.kind:type_name -> fathom.v1.RemoteTask.Kind
-	28, // 34: fathom.v1.RemoteTask.job:type_name -> fathom.v1.JobStatus
-	44, // 35: fathom.v1.RemoteTask.verify_files:type_name -> fathom.v1.StoredFile
-	68, // 36: fathom.v1.RemoteTask.fence:type_name -> fathom.v1.Fence
-	38, // 37: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
-	47, // 38: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
-	49, // 39: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
-	48, // 40: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
-	52, // 41: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
-	55, // 42: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
-	56, // 43: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
-	51, // 44: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
-	34, // 45: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
-	41, // 46: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
-	34, // 47: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
-	32, // 48: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
-	54, // 49: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
-	31, // 50: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
-	53, // 51: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
-	59, // 52: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
-	64, // 53: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
-	43, // 54: fathom.v1.NodeOrder.remote_task:type_name -> fathom.v1.RemoteTask
-	1,  // 55: fathom.v1.Member.role:type_name -> fathom.v1.Role
-	58, // 56: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
-	62, // 57: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
-	60, // 58: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
-	61, // 59: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
-	68, // 60: fathom.v1.GroupOrder.fence:type_name -> fathom.v1.Fence
-	58, // 61: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
-	2,  // 62: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
-	63, // 63: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
-	65, // 64: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
-	37, // 65: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
-	68, // 66: fathom.v1.WorkerOrder.fence:type_name -> fathom.v1.Fence
-	0,  // 67: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
-	5,  // 68: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
-	7,  // 69: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
-	9,  // 70: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
-	9,  // 71: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
-	10, // 72: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
-	24, // 73: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
-	25, // 74: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
-	20, // 75: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
-	9,  // 76: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
-	11, // 77: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
-	13, // 78: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
-	18, // 79: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
-	42, // 80: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
-	66, // 81: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
-	6,  // 82: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
-	8,  // 83: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
-	28, // 84: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
-	28, // 85: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
-	28, // 86: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
-	26, // 87: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
-	27, // 88: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
-	21, // 89: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
-	22, // 90: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
-	14, // 91: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
-	14, // 92: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
-	28, // 93: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
-	57, // 94: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
-	67, // 95: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
-	82, // [82:96] is the sub-list for method output_type
-	68, // [68:82] is the sub-list for method input_type
-	68, // [68:68] is the sub-list for extension type_name
-	68, // [68:68] is the sub-list for extension extendee
-	0,  // [0:68] is the sub-list for field type_name
+	69, // 23: fathom.v1.JobStatus.restarts:type_name -> fathom.v1.JobStatus.RestartsEntry
+	37, // 24: fathom.v1.FinalStage.level:type_name -> fathom.v1.Calibration
+	70, // 25: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
+	37, // 26: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
+	36, // 27: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
+	35, // 28: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
+	37, // 29: fathom.v1.Calibration.tasks:type_name -> fathom.v1.Calibration
+	39, // 30: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
+	46, // 31: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
+	50, // 32: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
+	45, // 33: fathom.v1.NodeReport.remote_task:type_name -> fathom.v1.RemoteTaskReport
+	4,  // 34: fathom.v1.RemoteTask.kind:type_name -> fathom.v1.RemoteTask.Kind
+	28, // 35: fathom.v1.RemoteTask.job:type_name -> fathom.v1.JobStatus
+	44, // 36: fathom.v1.RemoteTask.verify_files:type_name -> fathom.v1.StoredFile
+	68, // 37: fathom.v1.RemoteTask.fence:type_name -> fathom.v1.Fence
+	38, // 38: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
+	47, // 39: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
+	49, // 40: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
+	48, // 41: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
+	52, // 42: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
+	55, // 43: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
+	56, // 44: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
+	51, // 45: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
+	34, // 46: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
+	41, // 47: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
+	34, // 48: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
+	32, // 49: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
+	54, // 50: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
+	31, // 51: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
+	53, // 52: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
+	59, // 53: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
+	64, // 54: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
+	43, // 55: fathom.v1.NodeOrder.remote_task:type_name -> fathom.v1.RemoteTask
+	1,  // 56: fathom.v1.Member.role:type_name -> fathom.v1.Role
+	58, // 57: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
+	62, // 58: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
+	60, // 59: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
+	61, // 60: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
+	68, // 61: fathom.v1.GroupOrder.fence:type_name -> fathom.v1.Fence
+	58, // 62: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
+	2,  // 63: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
+	63, // 64: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
+	65, // 65: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
+	37, // 66: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
+	68, // 67: fathom.v1.WorkerOrder.fence:type_name -> fathom.v1.Fence
+	0,  // 68: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
+	5,  // 69: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
+	7,  // 70: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
+	9,  // 71: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
+	9,  // 72: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
+	10, // 73: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
+	24, // 74: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
+	25, // 75: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
+	20, // 76: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
+	9,  // 77: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
+	11, // 78: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
+	13, // 79: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
+	18, // 80: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
+	42, // 81: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
+	66, // 82: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
+	6,  // 83: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
+	8,  // 84: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
+	28, // 85: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
+	28, // 86: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
+	28, // 87: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
+	26, // 88: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
+	27, // 89: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
+	21, // 90: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
+	22, // 91: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
+	14, // 92: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
+	14, // 93: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
+	28, // 94: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
+	57, // 95: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
+	67, // 96: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
+	83, // [83:97] is the sub-list for method output_type
+	69, // [69:83] is the sub-list for method input_type
+	69, // [69:69] is the sub-list for extension type_name
+	69, // [69:69] is the sub-list for extension extendee
+	0,  // [0:69] is the sub-list for field type_name
 }
 
 func init() { file_proto_coordinator_proto_init() }
@@ -7374,7 +7388,7 @@ func file_proto_coordinator_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_coordinator_proto_rawDesc), len(file_proto_coordinator_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   65,
+			NumMessages:   66,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

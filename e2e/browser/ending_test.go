@@ -96,7 +96,7 @@ func TestARunThatEndsShowsItsLastStateAndItsRestarts(t *testing.T) {
 	r := watchedRun(t, c, freeAddress(t), t.TempDir(), smallRun(t)...)
 	c.eval(`getSelection().selectAllChildren(document.querySelector("h1"))`)
 	r.Signal(syscall.SIGKILL, r.Child("ps"))
-	const restart = "Processes died and were started again"
+	const restart = "Processes ended and were started again"
 	c.shows(restart)
 	r.Result(process.Limit) // the page has only what it got before the exit
 	c.becomes("done", "report.html")

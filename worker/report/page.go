@@ -171,7 +171,7 @@ func newSection(run *Run) section {
 		s.Notes = append(s.Notes, fmt.Sprintf("The hidden model of the data reaches a test AUC of %.4f; this is %.0f %% of the way from 0.5 to there.", r.TeacherAUC, 100*share))
 	}
 	if len(r.Restarts) > 0 {
-		s.Warnings = append(s.Warnings, "Processes died and were started again: "+restartList(r.Restarts)+".")
+		s.Warnings = append(s.Warnings, "Processes ended and were started again: "+restartList(r.Restarts)+".")
 	}
 	s.Warnings = append(s.Warnings, r.Warnings...)
 	if r.Gate != nil {

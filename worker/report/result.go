@@ -154,6 +154,12 @@ func New(s *proto.JobStatus) (*Result, error) {
 		Versions:     version.Read(),
 		Checkpoints:  checkpointsOf(s),
 	}
+	for node, times := range s.GetRestarts() {
+		if r.Restarts == nil {
+			r.Restarts = map[string]int{}
+		}
+		r.Restarts[node] = int(times)
+	}
 	if text := s.GetVersions(); len(text) > 0 { // the coordinator decides the model, whoever writes the report
 		r.Versions = version.Info{}
 		if err := json.Unmarshal(text, &r.Versions); err != nil {

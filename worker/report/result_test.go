@@ -174,3 +174,20 @@ func TestTheSpeedIsThatOfThisJob(t *testing.T) {
 		t.Errorf("%v samples a second", r.SamplesPerSecond)
 	}
 }
+
+func TestAPageNamesTheRestartsThatTheCoordinatorHasSeen(t *testing.T) {
+	t.Parallel()
+	s := jobtest.Done()
+	s.Restarts = map[string]uint32{"ps-1": 2}
+	r, err := New(s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var page bytes.Buffer
+	if err := (&Page{Runs: []*Run{{Result: r}}}).Write(&page); err != nil {
+		t.Fatal(err)
+	}
+	if want := "were started again: ps-1"; !strings.Contains(page.String(), want) {
+		t.Errorf("the page does not say %q", want)
+	}
+}

@@ -129,7 +129,9 @@ func (b *Board) Run(r *report.Result) *report.Run {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	r = new(*r)
-	r.Restarts = maps.Clone(b.restarts) // the result of a seed or of a trial has none of its own
+	if len(b.restarts) > 0 { // whoever starts the processes also sees the coordinator's restarts
+		r.Restarts = maps.Clone(b.restarts)
+	}
 	return new(b.job(r.Job).run(r))
 }
 

@@ -102,7 +102,10 @@ func (p *Page) page(ctx context.Context, wanted, earlier []string) (*report.Page
 		if err != nil {
 			return nil, err
 		}
-		run.Fields, run.Result.Restarts = f.fields, restarts
+		run.Fields = f.fields
+		if len(restarts) > 0 { // whoever starts the processes also sees the coordinator's restarts
+			run.Result.Restarts = restarts
+		}
 		run.Outcome = phaseOf(f.status, follower)
 		page.Runs = append(page.Runs, run)
 	}
