@@ -132,7 +132,7 @@ func (f field) ofItems() field {
 	if f.Type == typeText {
 		f = f.asTitle()
 	}
-	tagged := 5*len(slices.DeleteFunc(c.values(), func(t string) bool { return !strings.Contains(t, "|") })) > len(c.counts)
+	tagged := 5*count(c.distinct, func(t string) bool { return strings.Contains(t, "|") }) > len(c.counts)
 	switch {
 	case f.given && f.left || c.unusable != "" || c.name == "":
 	case f.given && (f.Type == typeText || f.Separator != ""):

@@ -19,7 +19,7 @@ func chosen(t *testing.T, tables Tables, records int64) map[string]job.Field {
 	if err := d.findLabel(columns, tables, Options{}); err != nil {
 		t.Fatal(err)
 	}
-	s, _, _ := d.divide(columns, tables, Options{})
+	s, _ := d.divide(columns, tables, Options{})
 	if err := d.findFields(columns, tables.Train, Options{}, s); err != nil {
 		t.Fatal(err)
 	}

@@ -310,10 +310,15 @@ func (c *column) order(a, b string) int {
 	return cmp.Compare(number(a), number(b))
 }
 
-// columnNamed returns a column, or nil.
-func columnNamed(columns []*column, name string) *column {
-	if i := slices.IndexFunc(columns, func(c *column) bool { return c.name == name }); i >= 0 && name != "" {
+// findColumn returns the first column that passes a test, or nil.
+func findColumn(columns []*column, test func(*column) bool) *column {
+	if i := slices.IndexFunc(columns, test); i >= 0 {
 		return columns[i]
 	}
 	return nil
+}
+
+// columnNamed returns a column, or nil.
+func columnNamed(columns []*column, name string) *column {
+	return findColumn(columns, func(c *column) bool { return c.name == name && name != "" })
 }

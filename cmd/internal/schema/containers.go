@@ -62,7 +62,7 @@ func (c *column) parse(vectors bool) *container {
 		entries, err := dataset.ParseEntries(t, vectors)
 		if err != nil {
 			h.odd = cmp.Or(h.odd, err)
-			h.oddRecords = h.oddRecords + c.counts[t]
+			h.oddRecords += c.counts[t]
 		}
 		if h.oddRecords > c.present/50 {
 			return &container{}
@@ -78,7 +78,7 @@ func (c *column) parse(vectors bool) *container {
 		n := c.counts[c.distinct[code]]
 		if vectors && len(entries) > 0 && len(entries) != h.size {
 			h.odd = cmp.Or(h.odd, fmt.Errorf("a vector has %d numbers, and most have %d", len(entries), h.size))
-			h.oddRecords = h.oddRecords + n
+			h.oddRecords += n
 			h.entries[code] = nil
 		} else if len(entries) > 0 {
 			h.add(byKey, code, n)
@@ -149,12 +149,7 @@ func (c *column) container(given bool) *container {
 // shareLike returns the share of the first different texts that match a pattern.
 func (c *column) shareLike(pattern *regexp.Regexp) float64 {
 	first := c.distinct[:min(len(c.distinct), 100)]
-	matches := 0
-	for _, t := range first {
-		if pattern.MatchString(t[:min(len(t), 200)]) {
-			matches++
-		}
-	}
+	matches := count(first, func(t string) bool { return pattern.MatchString(t[:min(len(t), 200)]) })
 	return float64(matches) / float64(len(first))
 }
 

@@ -203,11 +203,5 @@ func bestStep(sizes, positives []float64) (likelihood float64, place int) {
 }
 
 func rateOf(records []aged) float64 {
-	positives := 0
-	for _, r := range records {
-		if r.positive {
-			positives++
-		}
-	}
-	return float64(positives) / float64(len(records))
+	return float64(count(records, func(r aged) bool { return r.positive })) / float64(len(records))
 }

@@ -132,18 +132,18 @@ func New(tables Tables, o Options) (*Draft, error) {
 	d.askOfWeights(columns, o.Types)
 	d.skipDuplicates(columns, o.Types)
 	d.findLeaks(columns, o.Types)
-	s, later, err := d.divide(columns, tables, o)
+	s, err := d.divide(columns, tables, o)
 	if err != nil {
 		return nil, err
 	}
 	for _, l := range d.labels {
-		d.checkLater(l, later[l.name], o.Positive)
+		d.checkLater(l, s.valid[l.name], o.Positive)
 	}
 	if err := d.findFields(columns, t, o, s); err != nil {
 		return nil, err
 	}
 	d.nameTasks()
-	d.dropUnknown(s, later)
+	d.dropUnknown(s)
 	if err := d.accompanyVectors(); err != nil {
 		return nil, err
 	}
@@ -170,7 +170,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	d.sizeLists()
 	d.followRetrieval()
 	d.proposeListwise(columnNamed(columns, d.data.Group))
-	d.findMissing(later)
+	d.findMissing(s.valid)
 	d.askOfLeaks(columns, o.Types)
 	d.describeTable(t, columns)
 	d.placeEntries(pairs)
@@ -187,7 +187,7 @@ func (d *Draft) warn(format string, a ...any) { d.tell("warning: "+format, a...)
 
 // used counts the fields that are not left out.
 func (d *Draft) used() int {
-	return len(slices.DeleteFunc(slices.Clone(d.fields), func(f field) bool { return f.left }))
+	return count(d.fields, func(f field) bool { return !f.left })
 }
 
 // findLabel sets the label, and remarks on the records and files that lack it.
@@ -277,14 +277,13 @@ func (d *Draft) findFields(columns []*column, t *preview.Table, o Options, s *sa
 	return nil
 }
 
-// divide decides the holdout. It returns the records that training will see and, by column, the values of those that
-// validate. There are none of the latter if they are held out at random.
-func (d *Draft) divide(columns []*column, tables Tables, o Options) (s *sample, later map[string]*column, err error) {
-	s, later = &sample{rows: make([]int, 0, len(d.label.texts))}, map[string]*column{}
-	others := d.validationColumns(tables.Valid)
-	clock, err := d.clockOf(columns, others, o)
+// divide decides the holdout, and returns the records that training will see.
+func (d *Draft) divide(columns []*column, tables Tables, o Options) (*sample, error) {
+	s := &sample{rows: make([]int, 0, len(d.label.texts)), valid: map[string]*column{}}
+	later := d.validationColumns(tables.Valid)
+	clock, err := d.clockOf(columns, later, o)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if clock != nil {
 		d.clock = clock.name
@@ -292,7 +291,7 @@ func (d *Draft) divide(columns []*column, tables Tables, o Options) (s *sample, 
 	}
 	s.now = ageClock(clock, o.Types)
 	if err := d.delayLabels(columns, clock, o.LabelDelay); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	s.records = d.label.records
 	cut := d.holdOut(columns, clock, s.records)
@@ -313,21 +312,17 @@ func (d *Draft) divide(columns []*column, tables Tables, o Options) (s *sample, 
 	if h != nil {
 		s.group = columnNamed(columns, h.Group)
 	}
-	for _, c := range others {
-		later[c.name] = c
+	if cut { // there are no validation files
+		later = make([]*column, len(columns))
+		each(len(columns), func(i int) { later[i] = newColumn(columns[i].name, columns[i].stored, pick(columns[i].texts, valid)) })
 	}
-	if cut {
-		newest := make([]*column, len(columns))
-		each(len(columns), func(i int) { newest[i] = newColumn(columns[i].name, columns[i].stored, pick(columns[i].texts, valid)) })
-		for _, c := range newest {
-			later[c.name] = c
-		}
+	for _, c := range later {
+		s.valid[c.name] = c
 	}
-	if cut || clock != nil && clock.precedes(later[clock.name]) {
+	if cut || clock != nil && clock.precedes(s.valid[clock.name]) {
 		s.clock = clock
 	}
-	s.valid = later
-	return s, later, nil
+	return s, nil
 }
 
 // validationColumns returns those of the validation files, which may be nil.
@@ -378,7 +373,7 @@ func (d *Draft) clockOf(columns, later []*column, o Options) (*column, error) {
 }
 
 // dropUnknown leaves out the categories whose values in validation training hardly ever has.
-func (d *Draft) dropUnknown(s *sample, later map[string]*column) {
+func (d *Draft) dropUnknown(s *sample) {
 	shares, inside := make([]float64, len(d.fields)), make([]bool, len(d.fields))
 	each(len(d.fields), func(i int) {
 		f := d.fields[i]
@@ -386,7 +381,7 @@ func (d *Draft) dropUnknown(s *sample, later map[string]*column) {
 			return
 		}
 		var values []string
-		if c := later[f.of.name]; c != nil {
+		if c := s.valid[f.of.name]; c != nil {
 			values = mapped(c, nil, f.text)
 		}
 		shares[i] = s.unknown(f, values)

@@ -65,10 +65,8 @@ func (c *column) objectionToID(others []*column) string {
 
 // findID returns the candidate for a role whose values fit, or the first if none does. It remarks on the others.
 func (d *Draft) findID(role string, candidates []*column) *column {
-	found := cmp.Or(candidates...)
-	if i := slices.IndexFunc(candidates, func(c *column) bool { return c.objectionToID(candidates) == "" }); i >= 0 {
-		found = candidates[i]
-	}
+	fitting := findColumn(candidates, func(c *column) bool { return c.objectionToID(candidates) == "" })
+	found := cmp.Or(fitting, cmp.Or(candidates...))
 	if found != nil && 2*found.present < len(found.texts) {
 		d.tell("left out the events without %s, which are %.0f%% of all; choose another column with --column %s=NAME", quote(found.name), 100-100*float64(found.present)/float64(len(found.texts)), role)
 	}
@@ -84,7 +82,7 @@ func (d *Draft) findID(role string, candidates []*column) *column {
 		}
 	}
 	if len(others) > 0 {
-		d.remarks = append(d.remarks, fmt.Sprintf("%s: %s; %s; choose with --column %[1]s=NAME", role, quote(found.name), strings.Join(others, "; ")))
+		d.tell("%s: %s; %s; choose with --column %[1]s=NAME", role, quote(found.name), strings.Join(others, "; "))
 	}
 	return found
 }
@@ -103,12 +101,6 @@ func roleIDs(columns []*column, words []string) []*column {
 // findEvents gives the columns of an event log their roles. An empty name among those given says that there is no time, or no action.
 func (d *Draft) findEvents(columns []*column, given map[string]string) (*job.Events, error) {
 	free := slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return slices.Contains(slices.Collect(maps.Values(given)), c.name) })
-	first := func(test func(*column) bool) *column {
-		if i := slices.IndexFunc(free, test); i >= 0 {
-			return free[i]
-		}
-		return nil
-	}
 	clock, remark := findClock(columns, nil, func(c *column) bool { return c.name == given["action"] })
 	if _, named := given["time"]; remark != "" && !named {
 		d.remarks = append(d.remarks, remark)
@@ -121,7 +113,7 @@ func (d *Draft) findEvents(columns []*column, given map[string]string) (*job.Eve
 	}
 	guesses := []*column{id("user", userWords), id("item", itemWords),
 		cmp.Or(clock, idOf(free, []string{"time", "timestamp", "ts"})),
-		first(func(c *column) bool {
+		findColumn(free, func(c *column) bool {
 			return slices.Contains(actionNames, strings.Join(wordsOf(c.name), "")) && len(c.counts) > 1 && len(c.counts) <= manyValues
 		})}
 	e := new(job.Events)
@@ -135,8 +127,8 @@ func (d *Draft) findEvents(columns []*column, given map[string]string) (*job.Eve
 			*to = name
 		case guesses[i] != nil:
 			*to = guesses[i].name
-		case to == &e.Time && first(func(c *column) bool { return c.ambiguity() != "" }) != nil:
-			return nil, errors.New(first(func(c *column) bool { return c.ambiguity() != "" }).ambiguity())
+		case to == &e.Time && findColumn(free, func(c *column) bool { return c.ambiguity() != "" }) != nil:
+			return nil, errors.New(findColumn(free, func(c *column) bool { return c.ambiguity() != "" }).ambiguity())
 		case to == &e.Time && remark != "":
 			return nil, fmt.Errorf(`%s, or train without a time with --clock ""`, remark)
 		case !optional:
@@ -213,30 +205,25 @@ func (d *Draft) completeEvents(ctx context.Context, t *preview.Table, columns []
 	return d.checkCatalog(ctx)
 }
 
-// roleLines returns the settings that name the log's columns.
-func (d *Draft) roleLines() (lines []string) {
+// roles returns the settings that name the log's columns.
+func (d *Draft) roles() (m mapping) {
 	e := d.data.Events
 	for i, column := range []string{e.User, e.Item, e.Time, e.Action} {
-		if column != "" {
-			lines = append(lines, Roles()[i]+": "+quote(column))
-		}
+		m.set(Roles()[i], column)
 	}
-	return lines
+	return m
 }
-
-func (d *Draft) roles() string { return strings.Join(d.roleLines(), ", ") }
 
 // writeEvents writes the rest of the job, from within spec.data.
 func (d *Draft) writeEvents(w *writer) {
-	if d.writeFiles(w); len(d.data.Catalog) > 0 {
-		w.line(2, "catalog: "+list(d.data.Catalog))
-	}
+	d.writeFiles(w)
+	w.set(2, "catalog", d.data.Catalog)
 	w.line(2, "# The model stores the users' histories, which are personal data. Add histories: false to leave them out.")
 	if e := d.data.Events; e.Action == "" {
-		w.line(2, "events: {"+d.roles()+"}")
+		w.line(2, fmt.Sprintf("events: {%s}", d.roles()))
 	} else {
 		w.line(2, "events:")
-		for _, line := range d.roleLines() {
+		for _, line := range d.roles() {
 			w.line(3, line)
 		}
 		d.writeActions(w)

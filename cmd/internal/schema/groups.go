@@ -2,7 +2,6 @@ package schema
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"math/bits"
 	"slices"
@@ -64,7 +63,7 @@ func (d *Draft) proposeListwise(group *column) {
 	if run := int64(1) << bits.Len(uint(4*size)); run > job.DefaultRunRows {
 		d.data.ShuffleRunRows = min(run, 1<<10)
 	}
-	d.remarks = append(d.remarks, fmt.Sprintf("groups of about %d records have about one positive, so the loss has a listwise term", size))
+	d.tell("groups of about %d records have about one positive, so the loss has a listwise term", size)
 }
 
 // position reports whether a column seems to have the places at which items were shown.
@@ -118,7 +117,7 @@ func (d *Draft) fixPosition(f field, group *column, s *sample) field {
 			f = f.asCategory()
 		}
 		f.ScoringValue, f.given, f.why = first, true, "where an item was shown; every item is scored as if it came first"
-		d.remarks = append(d.remarks, fmt.Sprintf("%s: training learns the position bias, and scoring takes it as %s; --type makes it an ordinary feature", quote(c.name), first))
+		d.tell("%s: training learns the position bias, and scoring takes it as %s; --type makes it an ordinary feature", quote(c.name), first)
 	case lead > leadSigmas && (display || c.position("position")):
 		const bias = "may be where an item was shown, which is unknown when ranking. If so: %s. If it is known when a record is scored"
 		d.askAboutFeature(c.name, cmp.Or(f.Type, typeCategorical), bias, typeFlag(c.name, typeDrop))

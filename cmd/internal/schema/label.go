@@ -50,10 +50,8 @@ func findLabel(columns []*column, name, positive, kind string, grouped bool) (*l
 		return newLabel(c, why, positive, kind)
 	}
 	if name != "" {
-		for _, c := range columns {
-			if c.name == name {
-				return take(c, "by --label")
-			}
+		if c := columnNamed(columns, name); c != nil {
+			return take(c, "by --label")
 		}
 		return nil, fmt.Errorf("there is no column %q for the label; the columns are %s", name, names(columns))
 	}

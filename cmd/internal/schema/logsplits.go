@@ -30,11 +30,11 @@ func (d *Draft) joinSplits(ctx context.Context, o Options) error {
 		return err
 	}
 	if len(others) > 0 {
-		d.remarks = append(d.remarks, fmt.Sprintf("left out %s: beside files that are named after their splits, only those are read", some(others, 4)))
+		d.tell("left out %s: beside files that are named after their splits, only those are read", some(others, 4))
 	}
 	measured := slices.Concat(data.Valid, data.Test)
 	if len(withValid) > len(others) {
-		d.remarks = append(d.remarks, fmt.Sprintf("the model also trains on %s, because it holds out its own events for validation", some(data.Valid, 2)))
+		d.tell("the model also trains on %s, because it holds out its own events for validation", some(data.Valid, 2))
 		data.Train, measured = slices.Concat(data.Train, data.Valid), data.Test
 	}
 	tests, err := d.dropTestFiles(ctx, o.Follows)
@@ -44,7 +44,7 @@ func (d *Draft) joinSplits(ctx context.Context, o Options) error {
 	data.Valid, data.Test = nil, nil
 	if measured = slices.Concat(measured, tests); len(measured) > 0 {
 		const remark = "left out %s: held-out files are never trained on; measure the model with: fathom recommend --model WORKDIR --data %s --measure"
-		d.remarks = append(d.remarks, fmt.Sprintf(remark, some(measured, 4), quote(measured[len(measured)-1])))
+		d.tell(remark, some(measured, 4), quote(measured[len(measured)-1]))
 	}
 	return nil
 }

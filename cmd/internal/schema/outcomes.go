@@ -110,7 +110,7 @@ func (d *Draft) isFree(c *column) bool {
 func outcomeOf(c *column) *outcome {
 	values := c.values()
 	isChoice := func(text string) bool { return proposedWeight(text) == 1 && !slices.Contains(missing, text) }
-	switch yeses := len(slices.DeleteFunc(slices.Clone(values), func(v string) bool { return !isYes(v) })); {
+	switch yeses := count(values, isYes); {
 	case len(values) == 1 && yeses == 1 && c.present < len(c.texts): // as after a left join with the clicks
 		return &outcome{column: c, positive: isYes}
 	case len(values) < 2 || len(values) > manyValues:
@@ -174,14 +174,14 @@ func (d *Draft) describeUnread(all []string, columns []*column) {
 			continue
 		}
 		if why := columnNamed(columns, name).asFeedback(); why != "" && d.outcome == nil {
-			d.remarks = append(d.remarks, fmt.Sprintf("left out %s: %s", quote(name), why))
+			d.tell("left out %s: %s", quote(name), why)
 		} else {
 			others = append(others, quote(name))
 		}
 	}
 	if len(others) > 0 {
 		const why = "a recommender reads only the user, the item, the time and the action of an event"
-		d.remarks = append(d.remarks, fmt.Sprintf("left out %s: %s", some(others, unreadNamed), why))
+		d.tell("left out %s: %s", some(others, unreadNamed), why)
 	}
 }
 

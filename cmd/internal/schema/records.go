@@ -40,6 +40,16 @@ func pick[T any](all []T, rows []int) []T {
 	return picked
 }
 
+// count returns how many elements pass a test.
+func count[T any](all []T, test func(T) bool) (n int) {
+	for _, x := range all {
+		if test(x) {
+			n++
+		}
+	}
+	return n
+}
+
 // shuffled returns the numbers below n in an order that depends only on the seed.
 func shuffled(n, seed int) []int {
 	all := upTo(n)

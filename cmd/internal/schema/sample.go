@@ -126,7 +126,7 @@ func (s *sample) unknown(f field, later []string) float64 {
 	case len(s.rows) < enough:
 		return 0
 	case later == nil: // each record in turn stands for one that is held out
-		once := len(slices.DeleteFunc(values.sizes(), func(n int) bool { return n > 1 }))
+		once := count(values.sizes(), func(n int) bool { return n <= 1 })
 		return max(0, 1-times*float64(len(s.rows)-once)/float64(len(s.rows)))
 	case len(later) < enough/10:
 		return 0
@@ -179,8 +179,8 @@ func (s *sample) outside(f field, later []string) bool {
 			largest = v
 		}
 	}
-	above := slices.DeleteFunc(slices.Clone(later), func(t string) bool { return !(number(t) > largest) })
-	return float64(len(above)) > unknownMax*float64(len(later))
+	above := count(later, func(t string) bool { return number(t) > largest })
+	return float64(above) > unknownMax*float64(len(later))
 }
 
 // inRuns reports whether most values are the same as the one before.

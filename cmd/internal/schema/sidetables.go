@@ -39,7 +39,7 @@ func joinSideTables(ctx context.Context, o *Options) (remarks []string, err erro
 	pending := o.Data.SideTables
 	named, folder := o.entries()
 	named = slices.DeleteFunc(named, func(entry string) bool {
-		return slices.ContainsFunc(pending, func(t job.SideTable) bool { return slices.ContainsFunc(t.Files, isSameFile(entry)) })
+		return slices.ContainsFunc(pending, func(t job.SideTable) bool { return hasPath(t.Files, pathOf(entry)) })
 	})
 	if len(pending) == 0 && len(named) < 2 {
 		return nil, nil
@@ -73,8 +73,9 @@ func joinSideTables(ctx context.Context, o *Options) (remarks []string, err erro
 	return remarks, nil
 }
 
-func isSameFile(a string) func(b string) bool {
-	return func(b string) bool { return pathOf(a) == pathOf(b) }
+// hasPath reports whether one of some files or folders has one of some paths.
+func hasPath(files []string, paths ...string) bool {
+	return slices.ContainsFunc(files, func(file string) bool { return slices.Contains(paths, pathOf(file)) })
 }
 
 // local returns the name of a file of the data as it is seen from the current directory.
@@ -156,7 +157,7 @@ func (o *Options) divideTables(ctx context.Context, named []string) (records nam
 	}
 	records = slices.MaxFunc(tables, func(a, b namedTable) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Estimated, b.Estimated)) })
 	return records, slices.DeleteFunc(tables, func(t namedTable) bool {
-		shared := len(slices.DeleteFunc(slices.Clone(t.Columns), func(name string) bool { return !slices.Contains(records.Columns, name) }))
+		shared := count(t.Columns, func(name string) bool { return slices.Contains(records.Columns, name) })
 		headless := t.data.Header != nil && !*t.data.Header
 		return shared == len(t.Columns) || 2*shared > len(records.Columns) || len(t.Columns) < 2 || headless
 	})
@@ -191,7 +192,7 @@ type noKey struct{ error }
 func (o *Options) findKeys(ctx context.Context, records *job.Data, pending []job.SideTable) (remarks []string, err error) {
 	for waiting := 0; len(pending) > 0; pending = pending[1:] {
 		remark, err := o.join(ctx, records, pending[0])
-		switch {
+		switch file := pathOf(pending[0].Files[0]); {
 		case err == nil:
 			remarks, waiting = append(remarks, remark...), 0
 		case !errors.As(err, new(noKey)):
@@ -199,20 +200,13 @@ func (o *Options) findKeys(ctx context.Context, records *job.Data, pending []job
 		case waiting < len(pending)-1:
 			pending = append(pending, pending[0])
 			waiting++
-		case pending[0].Column == "" && !slices.ContainsFunc(o.Data.Train, o.holds(pending[0].Files[0])): // it lies beside the splits
+		case pending[0].Column == "" && !hasPath(o.Data.Train, file, path.Dir(file)): // it lies beside the splits
 			remarks = append(remarks, fmt.Sprintf("left out %s: it has no key in common with the records", pending[0].Files[0]))
 		default:
 			return nil, fault.Input(err)
 		}
 	}
 	return remarks, nil
-}
-
-// holds returns a test for the files and folders that are or contain a file.
-func (o *Options) holds(file string) func(string) bool {
-	return func(other string) bool {
-		return pathOf(other) == pathOf(file) || pathOf(other) == path.Dir(pathOf(file))
-	}
 }
 
 // join adds a table to the side tables of the records, with its key.

@@ -36,7 +36,11 @@ func lookSparse(ctx context.Context, o Options) (*Draft, error) {
 	if queries.present > 0 {
 		o.Data.Group = queries.name
 	}
-	d := newSparse(fields, o, labels.records, queries)
+	d := &Draft{data: o.Data}
+	for _, f := range fields {
+		d.fields = append(d.fields, field{Field: f, why: "the features of the file"})
+	}
+	d.holdOut([]*column{queries}, nil, labels.records)
 	l, err := sparseLabel(labels, o)
 	if err != nil { // the lines that were not looked at may have other labels, and training checks them all
 		d.warn("%v", err)
@@ -164,14 +168,4 @@ func readLines(ctx context.Context, d job.Data) (labels, queries, features *colu
 	labels, features = newColumn("label", "", first), newColumn("features", "", rest)
 	labels.records, features.records = t.Estimated, t.Estimated
 	return labels, newColumn(cmp.Or(d.Group, job.QueryColumn), "", second), features, nil
-}
-
-// newSparse proposes a job for libsvm or libffm files, whose features have no names.
-func newSparse(fields []job.Field, o Options, records int64, group ...*column) *Draft {
-	d := &Draft{data: o.Data}
-	for _, f := range fields {
-		d.fields = append(d.fields, field{Field: f, why: "the features of the file"})
-	}
-	d.holdOut(group, nil, records)
-	return d
 }

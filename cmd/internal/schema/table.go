@@ -83,7 +83,7 @@ func (d *Draft) describeTable(t *preview.Table, columns []*column) {
 		d.remarks = append(d.remarks, remark)
 	}
 	if more := len(t.Partial) - partialNamed; more > 0 {
-		d.remarks = append(d.remarks, fmt.Sprintf("%d more columns are only in some of the files", more))
+		d.tell("%d more columns are only in some of the files", more)
 	}
 }
 
@@ -127,18 +127,10 @@ func spanOf(c, clock *column) (since, until string) {
 	}
 	oldest := slices.MinFunc(with, clock.order)
 	newest := slices.MaxFunc(with, clock.order)
-	var before, after int
-	for _, at := range without {
-		if clock.order(at, oldest) < 0 {
-			before++
-		} else if clock.order(at, newest) > 0 {
-			after++
-		}
-	}
-	if before >= often {
+	if count(without, func(at string) bool { return clock.order(at, oldest) < 0 }) >= often {
 		since = oldest
 	}
-	if after >= often {
+	if count(without, func(at string) bool { return clock.order(at, newest) > 0 }) >= often {
 		until = newest
 	}
 	return since, until

@@ -84,19 +84,16 @@ func (d *Draft) writeTasks(w *writer) {
 	w.line(2, "tasks:")
 	for _, l := range d.labels {
 		t := l.task
-		text := "name: " + quote(t.Name)
-		for _, s := range [][2]string{{"column", t.Column}, {"type", t.Type}, {"loss", t.Loss}, {"positive_label", t.PositiveLabel}} {
-			if s[1] != "" {
-				text += ", " + s[0] + ": " + quote(s[1])
-			}
-		}
+		m := mapping{"name: " + quote(t.Name)}
+		m.set("column", t.Column)
+		m.set("type", t.Type)
+		m.set("loss", t.Loss)
+		m.set("positive_label", t.PositiveLabel)
 		if len(d.labels) > 1 && t.Loss == model.Tweedie {
-			text += fmt.Sprintf(", weight: %.2g", 1/l.dispersion())
+			m = append(m, fmt.Sprintf("weight: %.2g", 1/l.dispersion()))
 		}
-		if len(t.Classes) > 0 {
-			text += ", classes: " + list(t.Classes)
-		}
-		w.line(3, fmt.Sprintf("- {%s}  # found %s", text, l.why))
+		m.set("classes", t.Classes)
+		w.line(3, fmt.Sprintf("- {%s}  # found %s", m, l.why))
 	}
 }
 
@@ -119,7 +116,7 @@ func (d *Draft) modelName() string {
 	if len(d.labels) > 1 || d.hasTasks() && d.label.task.Type == model.Multiclass {
 		return model.SharedBottom
 	}
-	histories := len(slices.DeleteFunc(slices.Clone(d.fields), func(f field) bool { return f.Sequence == "" }))
+	histories := count(d.fields, func(f field) bool { return f.Sequence != "" })
 	if d.unpaired || histories > 0 && d.used()-histories < 2 {
 		return "wide_deep" // DeepFM without its factorization machine, which has no useful pair here
 	}

@@ -33,12 +33,9 @@ func (c *column) prose() bool {
 
 // punctuated reports whether splitting at spaces would give many spellings of a word.
 func (c *column) punctuated() bool {
-	sentences := 0
-	for _, t := range c.distinct {
-		if strings.ContainsAny(t, ",!?") || strings.HasSuffix(t, ".") || strings.Contains(t, " ") && capitalized(t) {
-			sentences++
-		}
-	}
+	sentences := count(c.distinct, func(t string) bool {
+		return strings.ContainsAny(t, ",!?") || strings.HasSuffix(t, ".") || strings.Contains(t, " ") && capitalized(t)
+	})
 	return 5*sentences > len(c.distinct)
 }
 
@@ -122,7 +119,6 @@ type lists struct {
 func (s *sample) lists(f field) lists {
 	all, known := lists{starts: []int32{0}}, map[string]int32{}
 	var words []string
-	values := 0
 	coded := mapped(f.of, s.rows, func(text string) []int32 {
 		words = appendFirstValues(words[:0], text, f.Separator)
 		codes := make([]int32, len(words))
@@ -136,9 +132,8 @@ func (s *sample) lists(f field) lists {
 		}
 		return codes
 	})
-	for _, codes := range coded {
-		values += len(codes)
-		all.starts = append(all.starts, int32(values))
+	for r, codes := range coded {
+		all.starts = append(all.starts, all.starts[r]+int32(len(codes)))
 	}
 	all.codes = slices.Concat(coded...)
 	all.values = len(known)

@@ -79,12 +79,9 @@ func (c *column) spreadsheetDates() bool {
 
 // dayClock returns the first column of a spreadsheet's dates that can be the time of the records, or nil.
 func dayClock(columns []*column, skip func(*column) bool) *column {
-	for _, c := range columns {
-		if !skip(c) && c.spreadsheetDates() && (&clock{column: c, seconds: mapped(c, nil, number)}).objection(columns, skip) == "" {
-			return c
-		}
-	}
-	return nil
+	return findColumn(columns, func(c *column) bool {
+		return !skip(c) && c.spreadsheetDates() && (&clock{column: c, seconds: mapped(c, nil, number)}).objection(columns, skip) == ""
+	})
 }
 
 // timeFormat returns the job.Field.TimeFormat that all values have, such as 20260408 or 26040813, or "".

@@ -22,11 +22,11 @@ func typed(t *testing.T, tables Tables, o Options) map[string]string {
 		t.Fatal(err)
 	}
 	d.findLeaks(columns, o.Types)
-	s, later, _ := d.divide(columns, tables, Options{})
+	s, _ := d.divide(columns, tables, Options{})
 	if err := d.findFields(columns, tables.Train, o, s); err != nil {
 		t.Fatal(err)
 	}
-	d.dropUnknown(s, later)
+	d.dropUnknown(s)
 	kinds := map[string]string{}
 	for _, f := range d.fields {
 		switch {

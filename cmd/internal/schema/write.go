@@ -3,6 +3,7 @@ package schema
 import (
 	"bytes"
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -58,70 +59,86 @@ func (w *writer) line(depth int, text string) {
 	w.b.WriteString(strings.Repeat("  ", depth) + text + "\n")
 }
 
+// set writes a setting, unless its value is zero or empty.
+func (w *writer) set(depth int, key string, value any) {
+	if text := setting(key, value); text != "" {
+		w.line(depth, text)
+	}
+}
+
+// explain is set with a comment.
+func (w *writer) explain(depth int, key string, value any, why string) {
+	if text := setting(key, value); text != "" {
+		w.line(depth, text+"  # "+why)
+	}
+}
+
+// setting returns a key with its value in YAML, or "" if the value is zero or empty.
+func setting(key string, value any) string {
+	if v := reflect.ValueOf(value); v.IsZero() || v.Kind() == reflect.Slice && v.Len() == 0 {
+		return ""
+	}
+	switch v := value.(type) {
+	case string:
+		value = quote(v)
+	case []string:
+		value = list(v)
+	}
+	return fmt.Sprintf("%s: %v", key, value)
+}
+
 func (d *Draft) writeFiles(w *writer) {
-	if d.root != "" {
-		w.line(2, "root: "+quote(d.root)+"  # relative file names start here")
-	}
+	w.explain(2, "root", d.root, "relative file names start here")
 	w.line(2, "format: "+d.data.Format)
-	for _, s := range []struct {
-		name  string
-		files []string
-	}{{"train", d.data.Train}, {"valid", d.data.Valid}, {"test", d.data.Test}} {
-		if len(s.files) > 0 {
-			w.line(2, s.name+": "+list(s.files))
-		}
-	}
+	w.set(2, "train", d.data.Train)
+	w.set(2, "valid", d.data.Valid)
+	w.set(2, "test", d.data.Test)
 	d.writeSideTables(w)
 	if h := d.data.Holdout; h != nil {
 		w.line(2, "# Held out "+d.holdout+".")
 		if h.Updates > 0 {
 			w.line(2, "# Updates with --from or --follow come after these times, and hold out a random share.")
 		}
-		w.line(2, "holdout: "+holdout(h))
+		w.line(2, fmt.Sprintf("holdout: {%s}", holdout(h)))
 	}
 	if delay := d.data.LabelDelay; delay != nil {
 		w.line(2, fmt.Sprintf("label_delay: {days: %v, column: %s}  # younger records wait for their labels", delay.Days, quote(delay.Column)))
 	}
-	if d.data.Format == job.FormatCSV && d.data.Delimiter != "" && d.data.Delimiter != "," {
-		w.line(2, "delimiter: "+quote(d.data.Delimiter))
+	if d.data.Format == job.FormatCSV && d.data.Delimiter != "," {
+		w.set(2, "delimiter", d.data.Delimiter)
 	}
-	for _, s := range [][2]string{{"encoding", d.data.Encoding}, {"quotes", d.data.Quotes}, {"decimal", d.data.Decimal}, {"date_order", d.data.DateOrder}} {
-		if s[1] != "" {
-			w.line(2, s[0]+": "+quote(s[1]))
-		}
-	}
+	w.set(2, "encoding", d.data.Encoding)
+	w.set(2, "quotes", d.data.Quotes)
+	w.set(2, "decimal", d.data.Decimal)
+	w.set(2, "date_order", d.data.DateOrder)
 	if d.data.Header != nil && !*d.data.Header {
 		w.line(2, "header: false  # columns are named by their number, from 0")
 	}
-	if d.data.Width > 0 {
-		w.line(2, fmt.Sprintf("width: %d  # a file to score has this many columns, or lacks the label", d.data.Width))
-	}
-	if len(d.data.Missing) > 0 {
-		w.line(2, "missing: "+list(d.data.Missing))
+	w.explain(2, "width", d.data.Width, "a file to score has this many columns, or lacks the label")
+	w.set(2, "missing", d.data.Missing)
+}
+
+// mapping is the entries of a YAML mapping, in their order.
+type mapping []string
+
+// set adds an entry, unless its value is zero or empty.
+func (m *mapping) set(key string, value any) {
+	if text := setting(key, value); text != "" {
+		*m = append(*m, text)
 	}
 }
 
-func holdout(h *job.Holdout) string {
-	var parts []string
-	add := func(name, value string) {
-		if value != "" && value != "0" {
-			parts = append(parts, name+": "+value)
-		}
-	}
-	text := func(v string) string {
-		if v == "" {
-			return ""
-		}
-		return quote(v)
-	}
-	add("valid", fmt.Sprint(h.Valid))
-	add("test", fmt.Sprint(h.Test))
-	add("group", text(h.Group))
-	add("column", text(h.Column))
-	add("valid_from", text(h.ValidFrom))
-	add("test_from", text(h.TestFrom))
-	add("updates", fmt.Sprint(h.Updates))
-	return "{" + strings.Join(parts, ", ") + "}"
+func (m mapping) String() string { return strings.Join(m, ", ") }
+
+func holdout(h *job.Holdout) (m mapping) {
+	m.set("valid", h.Valid)
+	m.set("test", h.Test)
+	m.set("group", h.Group)
+	m.set("column", h.Column)
+	m.set("valid_from", h.ValidFrom)
+	m.set("test_from", h.TestFrom)
+	m.set("updates", h.Updates)
+	return m
 }
 
 func (d *Draft) writeLabel(w *writer) {
@@ -132,9 +149,7 @@ func (d *Draft) writeLabel(w *writer) {
 	if d.label != nil {
 		w.line(2, fmt.Sprintf("label: %s  # found %s", quote(d.label.name), d.label.why))
 	}
-	if d.data.PositiveLabel != "" {
-		w.line(2, fmt.Sprintf("positive_label: %s  # all else is negative", quote(d.data.PositiveLabel)))
-	}
+	w.explain(2, "positive_label", d.data.PositiveLabel, "all else is negative")
 }
 
 func (d *Draft) writeFields(w *writer) {
@@ -152,52 +167,30 @@ func (d *Draft) writeFields(w *writer) {
 }
 
 // settings are those of a field that are given.
-func settings(f job.Field) string {
-	parts := []string{"name: " + quote(f.Name)}
-	if f.Crossed() {
-		parts = append(parts, "cross: "+list(f.Cross))
-	}
+func settings(f job.Field) mapping {
+	m := mapping{"name: " + quote(f.Name)}
+	m.set("cross", f.Cross)
 	for _, s := range []struct{ name, value string }{{"column", f.Column}, {"until", f.Until}, {"key", f.Key}, {"weights", f.Weights}, {"type", f.Type}, {"transform", f.Transform}, {"part", f.Part}, {"time_format", f.TimeFormat},
 		{"separator", f.Separator}, {"pooling", f.Pooling}, {"forms", f.Forms}, {"statistic", f.Statistic}, {"sequence", f.Sequence}, {"padding", f.Padding}, {"share", f.Share},
 		{"scoring_value", f.ScoringValue}} {
-		if s.value != "" {
-			parts = append(parts, s.name+": "+quote(s.value))
-		}
+		m.set(s.name, s.value)
 	}
-	if f.Size != 0 {
-		parts = append(parts, fmt.Sprint("size: ", f.Size))
+	m.set("size", f.Size)
+	m.set("max_values", f.MaxValues)
+	m.set("pair", f.Pair)
+	m.set("without_keys", f.WithoutKeys)
+	if f.Pooling == job.PoolingTFIDF {
+		m.set("common_words", f.CommonWords)
 	}
-	if f.MaxValues != 0 {
-		parts = append(parts, fmt.Sprint("max_values: ", f.MaxValues))
+	m.set("min_count", f.MinCount)
+	m.set("bins", f.Bins)
+	if f.Transform == job.TransformQuantile {
+		m.set("edge_weight", f.EdgeWeight)
 	}
-	if len(f.Pair) > 0 {
-		parts = append(parts, "pair: "+list(f.Pair))
-	}
-	if len(f.WithoutKeys) > 0 {
-		parts = append(parts, "without_keys: "+list(f.WithoutKeys))
-	}
-	if f.Pooling == job.PoolingTFIDF && f.CommonWords != "" {
-		parts = append(parts, "common_words: "+quote(f.CommonWords))
-	}
-	if f.MinCount != 0 {
-		parts = append(parts, fmt.Sprint("min_count: ", f.MinCount))
-	}
-	if f.Bins != 0 {
-		parts = append(parts, "bins: "+strconv.Itoa(f.Bins))
-	}
-	if f.EdgeWeight != 0 && f.Transform == job.TransformQuantile {
-		parts = append(parts, fmt.Sprint("edge_weight: ", f.EdgeWeight))
-	}
-	if f.Clock {
-		parts = append(parts, "clock: true")
-	}
-	if f.FoldSpan != 0 {
-		parts = append(parts, fmt.Sprint("fold_span: ", f.FoldSpan))
-	}
-	if f.Unused {
-		parts = append(parts, "unused: true")
-	}
-	return strings.Join(parts, ", ")
+	m.set("clock", f.Clock)
+	m.set("fold_span", f.FoldSpan)
+	m.set("unused", f.Unused)
+	return m
 }
 
 // plain matches texts that mean themselves in YAML, except a few words.
@@ -237,46 +230,32 @@ func (d *Draft) Data() []byte {
 	w := &writer{}
 	d.writeFiles(w)
 	d.writeLabel(w)
-	if len(d.data.MissingIsNegative) > 0 {
-		w.line(2, "missing_is_negative: "+list(d.data.MissingIsNegative)+"  # as after a left join")
-	}
-	if d.data.Weight != "" {
-		w.line(2, "weight: "+quote(d.data.Weight)+"  # how much each record counts")
-	}
-	if d.data.Group != "" {
-		w.line(2, "group: "+quote(d.data.Group)+"  # records are ranked within these groups")
-	}
-	if d.data.ShuffleRunRows != 0 {
-		w.line(2, fmt.Sprintf("shuffle_run_rows: %d  # keeps most groups together", d.data.ShuffleRunRows))
-	}
+	w.explain(2, "missing_is_negative", d.data.MissingIsNegative, "as after a left join")
+	w.explain(2, "weight", d.data.Weight, "how much each record counts")
+	w.explain(2, "group", d.data.Group, "records are ranked within these groups")
+	w.explain(2, "shuffle_run_rows", d.data.ShuffleRunRows, "keeps most groups together")
 	d.writeDense(w)
 	d.writeFields(w)
 	return w.b.Bytes()
 }
 
 // tableRoles names the columns that are more than features.
-func (d *Draft) tableRoles() string {
-	var roles []string
-	add := func(role, column string) {
-		if column != "" {
-			roles = append(roles, role+": "+quote(column))
-		}
-	}
-	add("time column", d.clock)
-	add("group", d.data.Group)
-	add("weight", d.data.Weight)
+func (d *Draft) tableRoles() (roles mapping) {
+	roles.set("time column", d.clock)
+	roles.set("group", d.data.Group)
+	roles.set("weight", d.data.Weight)
 	for _, f := range d.fields {
 		if !f.left && f.ScoringValue != "" {
-			add("position", f.Name)
+			roles.set("position", f.Name)
 		}
 	}
-	return strings.Join(roles, ", ")
+	return roles
 }
 
 // Summary says in a few lines what was guessed.
 func (d *Draft) Summary() (lines []string) {
 	if d.data.Events != nil {
-		lines = []string{"event log with " + d.roles(), "repeats: " + d.repeatsRemark()}
+		lines = []string{"event log with " + d.roles().String(), "repeats: " + d.repeatsRemark()}
 		if d.repeats < repeatsMin && d.returns >= returnsMin {
 			lines = append(lines, fmt.Sprintf(`returns: %.1f%% go back to an item within one visit; requests with "seen": "allow" list such items too`, 100*d.returns))
 		}
@@ -285,8 +264,8 @@ func (d *Draft) Summary() (lines []string) {
 	for _, l := range d.labels {
 		lines = append(lines, l.summary()...)
 	}
-	if roles := d.tableRoles(); roles != "" {
-		lines = append(lines, roles)
+	if roles := d.tableRoles(); len(roles) > 0 {
+		lines = append(lines, roles.String())
 	}
 	var numbers, categories, texts, made, vectors, left []string
 	for _, in := range d.data.Dense {
