@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -55,14 +57,8 @@ func (f *followed) loadCatalog(ctx context.Context, v *version, files []discover
 
 // followCatalog keeps the catalog of all loaded versions up to date until ctx ends.
 func (f *followed) followCatalog(ctx context.Context) {
-	tick := time.Tick(catalogEvery)
 	var before []discovery.Arrived
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick:
-		}
+	for ctxtime.Sleep(ctx, catalogEvery) {
 		files, err := f.catalogFiles(ctx)
 		// A file that is written in place must stand still first, because a part of it may be a valid catalog.
 		if err == nil && !slices.Equal(files, before) && slices.ContainsFunc(files, func(f discovery.Arrived) bool { return !f.Whole }) {
@@ -97,10 +93,7 @@ func (f *followed) updateCatalogs(ctx context.Context, files []discovery.Arrived
 				defer settleHeap()
 			}
 		}
-		err = errors.Join(err, q.Close())
-		if failed == nil {
-			failed = err
-		}
+		failed = cmp.Or(failed, errors.Join(err, q.Close()))
 	}
 	return failed
 }

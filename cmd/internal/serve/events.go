@@ -103,34 +103,24 @@ func holdingAll(versions []*version, use func([]*engine.Model) error) (used bool
 }
 
 // takeEvents answers POST /v1/events.
-func (s *Server) takeEvents(w http.ResponseWriter, r *http.Request) {
-	if s.feedbackOf != nil {
-		fail(w, failure{http.StatusNotFound, errors.New("the server has no model of an event log: send labelled records to /v1/feedback")})
-		return
-	}
-	if s.eventsOf == nil {
-		fail(w, failure{http.StatusNotFound, errors.New("the server takes no events: start it with --events FOLDER")})
-		return
-	}
-	if name := r.URL.Query().Get("model"); name != "" && name != s.eventsOf.name {
-		fail(w, failure{http.StatusNotFound, fmt.Errorf("the server takes events only for model %s", s.eventsOf.name)})
-		return
+func (s *Server) takeEvents(w http.ResponseWriter, r *http.Request) (any, error) {
+	switch name := r.URL.Query().Get("model"); {
+	case s.feedbackOf != nil:
+		return nil, failure{http.StatusNotFound, errors.New("the server has no model of an event log: send labelled records to /v1/feedback")}
+	case s.eventsOf == nil:
+		return nil, failure{http.StatusNotFound, errors.New("the server takes no events: start it with --events FOLDER")}
+	case name != "" && name != s.eventsOf.name:
+		return nil, failure{http.StatusNotFound, fmt.Errorf("the server takes events only for model %s", s.eventsOf.name)}
 	}
 	x, body := exchanges.Get().(*exchange), new(sentEvents)
-	err := x.read(w, r)
-	if err == nil {
-		err = decodeSmall(x.body, body, `{"events": [{"user": "u17", "item": "p3", "time": "2026-04-08T10:00:00Z"}]}`)
-	}
 	defer x.close()
-	var found receipt
-	if err == nil {
-		found, err = s.eventsOf.take(r.Context(), body)
+	if err := x.read(w, r); err != nil {
+		return nil, err
 	}
-	if err != nil {
-		fail(w, err)
-		return
+	if err := decodeSmall(x.body, body, `{"events": [{"user": "u17", "item": "p3", "time": "2026-04-08T10:00:00Z"}]}`); err != nil {
+		return nil, err
 	}
-	answer(w, found)
+	return s.eventsOf.take(r.Context(), body)
 }
 
 func (f *followed) take(ctx context.Context, body *sentEvents) (found receipt, err error) {

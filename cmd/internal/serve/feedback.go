@@ -68,28 +68,22 @@ func (l labelled) Tables(m *engine.Model) any {
 }
 
 // takeFeedback answers POST /v1/feedback.
-func (s *Server) takeFeedback(w http.ResponseWriter, r *http.Request) {
+func (s *Server) takeFeedback(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err := s.checkFeedback(r.URL.Query().Get("model")); err != nil {
-		fail(w, failure{http.StatusNotFound, err})
-		return
+		return nil, failure{http.StatusNotFound, err}
 	}
 	x := exchanges.Get().(*exchange)
 	defer x.close()
 	ctx, cancel := context.WithTimeout(r.Context(), durableTimeout)
 	defer cancel()
-	var found receipt
-	err := x.read(w, r)
-	if err == nil {
-		found.Taken, err = s.feedbackOf.feedback.Add(ctx, standardJSON(x.body))
+	if err := x.read(w, r); err != nil {
+		return nil, err
 	}
+	taken, err := s.feedbackOf.feedback.Add(ctx, standardJSON(x.body))
 	if errors.Is(err, intake.ErrTooMany) {
 		err = failure{http.StatusRequestEntityTooLarge, err}
 	}
-	if err != nil {
-		fail(w, err)
-		return
-	}
-	answer(w, found)
+	return receipt{Taken: taken}, err
 }
 
 // checkFeedback says why a model takes none. The name may be empty.

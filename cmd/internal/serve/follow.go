@@ -13,6 +13,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/serve/intake"
 	"github.com/fathom-train/fathom/coordinator/follower/caughtup"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 	"github.com/fathom-train/fathom/worker/trained"
 )
@@ -96,14 +97,8 @@ func (f *followed) accept(column string) {
 
 // follow checks the store until ctx ends.
 func (f *followed) follow(ctx context.Context) {
-	tick := time.Tick(lookEvery)
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick:
-			f.look(ctx, time.Now())
-		}
+	for ctxtime.Sleep(ctx, lookEvery) {
+		f.look(ctx, time.Now())
 	}
 }
 

@@ -26,18 +26,18 @@ const requestHeader = "X-Request-Id"
 // routes returns the HTTP handler. With TLS, the roles that may call ModelInfer over gRPC may ask for scores.
 func (s *Server) routes() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("POST /v1/predict", func(w http.ResponseWriter, r *http.Request) {
+	mux.Handle("POST /v1/predict", failing(func(w http.ResponseWriter, r *http.Request) error {
 		query := r.URL.Query()
-		s.predict(w, r, query.Get("model"), query.Get("version"), "")
-	})
-	mux.HandleFunc("POST /v1/recommend", s.recommend)
+		return s.predict(w, r, query.Get("model"), query.Get("version"), "")
+	}))
+	mux.Handle("POST /v1/recommend", answering(s.recommend))
 	mux.HandleFunc("GET /v1/models", s.list)
 	s.tensorFlow(mux)
 	s.openInference(mux)
 	s.tritonRoutes(mux)
 	all := http.NewServeMux()
 	s.rollbackRoute(all)
-	for path, take := range map[string]http.HandlerFunc{"/v1/events": s.takeEvents, "/v1/feedback": s.takeFeedback} {
+	for path, take := range map[string]answering{"/v1/events": s.takeEvents, "/v1/feedback": s.takeFeedback} {
 		all.Handle("POST "+path, http.NewCrossOriginProtection().Handler(s.Identity.HandlerAs(take, path)))
 	}
 	all.Handle("/", s.Identity.HandlerAs(mux, proto.GRPCInferenceService_ModelInfer_FullMethodName, "/v2/health/live", "/v2/health/ready"))
@@ -55,13 +55,21 @@ func name(h http.Header, m *engine.Model) {
 	h.Set(HeaderStep, strconv.FormatUint(m.Step, 10))
 }
 
+// describeScores sets the headers of an answer with scores.
+func describeScores(h http.Header, q *engine.Request) {
+	if warning := q.Unfilled.Warning(q.Model()); warning != "" {
+		h.Set(warningHeader, warning)
+	}
+	name(h, q.Model())
+	h.Set("Content-Type", "application/json")
+}
+
 // predict answers a JSON request for scores. method is that of TensorFlow Serving, or empty for /v1/predict.
-func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version, method string) {
+func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version, method string) error {
 	x := exchanges.Get().(*exchange)
 	defer x.close()
 	if err := x.read(w, r); err != nil {
-		fail(w, err)
-		return
+		return err
 	}
 	q, err := s.score(r.Context(), model, version, &x.reader, func(q *engine.Request) error {
 		identify(q, r.Header.Get(requestHeader))
@@ -72,20 +80,15 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 		return checkMethod(method, q.Model().Head)
 	})
 	if err != nil {
-		fail(w, err)
-		return
+		return err
 	}
 	defer q.Close()
 	x.writeScores(method, q)
 	x.finish()
-	h := w.Header()
-	if warning := q.Unfilled.Warning(q.Model()); warning != "" {
-		h.Set(warningHeader, warning)
-	}
-	name(h, q.Model())
-	h.Set("Content-Type", "application/json")
-	h.Set("Content-Length", strconv.Itoa(len(x.answer)))
+	describeScores(w.Header(), q)
+	w.Header().Set("Content-Length", strconv.Itoa(len(x.answer)))
 	w.Write(x.answer) // a lost client needs no answer
+	return nil
 }
 
 // writeScores puts the body of the response into x.answer.

@@ -254,9 +254,9 @@ func (l *requestLog) begin(a *logged) (*logFile, error) {
 	if a.shown != nil {
 		f.life = l.listTime
 		f.logWriter = newShownFile(file, a.shown.layout, l.members)
-		return f, nil
+	} else {
+		f.logWriter = sentFile{request.NewSentFile(file, a.Sent)}
 	}
-	f.logWriter = sentFile{request.NewSentFile(file, a.Sent)}
 	return f, nil
 }
 

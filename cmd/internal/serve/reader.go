@@ -96,7 +96,7 @@ func (d *reader) read(r *engine.Request, body *bytes.Buffer, tensors bool) error
 		if errors.Is(err, io.EOF) {
 			return errors.New("the request is empty, which is not valid JSON")
 		}
-		if syntax := new(jsontext.SyntacticError); errors.As(err, &syntax) {
+		if _, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 			return fmt.Errorf("the request is not valid JSON: %w", err)
 		}
 		return err
@@ -285,7 +285,7 @@ func (d *reader) record(what string, n int, context bool) error {
 		if err == nil {
 			return nil
 		}
-		if syntax := new(jsontext.SyntacticError); errors.As(err, &syntax) {
+		if _, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 			return err
 		}
 		return d.at(err)

@@ -49,18 +49,13 @@ type listing struct {
 }
 
 // recommend answers POST /v1/recommend.
-func (s *Server) recommend(w http.ResponseWriter, r *http.Request) {
+func (s *Server) recommend(w http.ResponseWriter, r *http.Request) (any, error) {
 	l := &listing{Server: s, exchange: exchanges.Get().(*exchange)}
-	err := l.exchange.read(w, r)
-	if err == nil {
-		err = l.find(r, w.Header())
+	defer l.exchange.close()
+	if err := l.exchange.read(w, r); err != nil {
+		return nil, err
 	}
-	l.exchange.close()
-	if err != nil {
-		fail(w, err)
-		return
-	}
-	answer(w, &l.answer)
+	return &l.answer, l.find(r, w.Header())
 }
 
 func (l *listing) find(r *http.Request, h http.Header) (err error) {

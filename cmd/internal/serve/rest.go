@@ -29,24 +29,16 @@ func (s *Server) openInference(mux *http.ServeMux) {
 		answer(w, map[string]any{"name": "fathom", "version": program.Read().Fathom, "extensions": extensions})
 	})
 	mux.HandleFunc("GET /v2/health/live", func(w http.ResponseWriter, _ *http.Request) { answer(w, map[string]any{"live": true}) })
-	mux.HandleFunc("GET /v2/health/ready", func(w http.ResponseWriter, _ *http.Request) {
+	mux.Handle("GET /v2/health/ready", answering(func(http.ResponseWriter, *http.Request) (any, error) {
 		if err := s.Ready(); err != nil {
-			fail(w, failure{http.StatusServiceUnavailable, err})
-			return
+			return nil, failure{http.StatusServiceUnavailable, err}
 		}
-		answer(w, map[string]any{"live": true, "ready": true}) // the specification has the first, KServe's client reads the second
-	})
+		return map[string]any{"live": true, "ready": true}, nil // the specification has the first, KServe's client reads the second
+	}))
 	for _, path := range modelPaths {
-		mux.HandleFunc("GET "+path, s.withModel(s.metadata))
-		mux.HandleFunc("GET "+path+"/ready", s.withModel(func(w http.ResponseWriter, r *http.Request, q *engine.Request) error {
-			answer(w, map[string]any{"name": r.PathValue("model"), "ready": true})
-			return nil
-		}))
-		mux.HandleFunc("POST "+path+"/infer", func(w http.ResponseWriter, r *http.Request) {
-			if err := s.infer(w, r); err != nil {
-				fail(w, err)
-			}
-		})
+		mux.Handle("GET "+path, s.describing(s.metadata))
+		mux.Handle("GET "+path+"/ready", s.describing(func(model string, _ *engine.Request) any { return map[string]any{"name": model, "ready": true} }))
+		mux.Handle("POST "+path+"/infer", failing(s.infer))
 	}
 }
 
@@ -65,18 +57,35 @@ func answer(w http.ResponseWriter, v any) {
 	w.Write(append(marshal(v), '\n')) // a lost client needs no answer
 }
 
-// withModel begins a request to the model that the path names.
-func (s *Server) withModel(f func(http.ResponseWriter, *http.Request, *engine.Request) error) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
+// failing is a handler that writes its own answer, and returns its error.
+type failing func(http.ResponseWriter, *http.Request) error
+
+func (f failing) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if err := f(w, r); err != nil {
+		fail(w, err)
+	}
+}
+
+// answering is a handler that returns what is answered as JSON.
+type answering func(http.ResponseWriter, *http.Request) (any, error)
+
+func (f answering) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if v, err := f(w, r); err != nil {
+		fail(w, err)
+	} else {
+		answer(w, v)
+	}
+}
+
+// describing answers with a description of the model that the path names.
+func (s *Server) describing(describe func(model string, q *engine.Request) any) answering {
+	return func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		q, err := s.begin(r.PathValue("model"), r.PathValue("version"))
 		if err != nil {
-			fail(w, err)
-			return
+			return nil, err
 		}
 		defer q.Close()
-		if err := f(w, r, q); err != nil {
-			fail(w, err)
-		}
+		return describe(r.PathValue("model"), q), nil
 	}
 }
 
@@ -104,10 +113,8 @@ func inputsOf(q *engine.Request) (all []metadataTensor) {
 	return all
 }
 
-func (s *Server) metadata(w http.ResponseWriter, r *http.Request, q *engine.Request) error {
-	answer(w, map[string]any{"name": r.PathValue("model"), "versions": s.versionsOf(r.PathValue("model"), q.Model().Hash), "platform": platform,
-		"inputs": inputsOf(q), "outputs": outputsOf(q)})
-	return nil
+func (s *Server) metadata(model string, q *engine.Request) any {
+	return map[string]any{"name": model, "versions": s.versionsOf(model, q.Model().Hash), "platform": platform, "inputs": inputsOf(q), "outputs": outputsOf(q)}
 }
 
 // inferRequest is the JSON of a request. Tensor data are decoded later, when their datatype and shape are known.
@@ -158,9 +165,6 @@ func (s *Server) infer(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer q.Close()
 	x.finish()
-	if warning := q.Unfilled.Warning(q.Model()); warning != "" {
-		w.Header().Set(warningHeader, warning)
-	}
 	in.respond(w, r.PathValue("model"), q, outputs)
 	return nil
 }
@@ -248,8 +252,7 @@ func (in *inferRequest) respond(w http.ResponseWriter, modelName string, q *engi
 	}
 	text := marshal(a) // no score is NaN
 	h := w.Header()
-	name(h, q.Model())
-	h.Set("Content-Type", "application/json")
+	describeScores(h, q)
 	if binary != nil {
 		h.Set("Content-Type", "application/octet-stream")
 		h.Set(binaryHeader, strconv.Itoa(len(text)))

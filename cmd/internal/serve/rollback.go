@@ -20,24 +20,25 @@ var errUnknownCaller = errors.New("a rollback needs an admin's certificate, and 
 func (s *Server) rollbackRoute(mux *http.ServeMux) {
 	back := s.back
 	if s.Identity == nil {
-		back = func(w http.ResponseWriter, _ *http.Request) { fail(w, failure{http.StatusForbidden, errUnknownCaller}) }
+		back = func(http.ResponseWriter, *http.Request) (any, error) {
+			return nil, failure{http.StatusForbidden, errUnknownCaller}
+		}
 	}
-	admitted := s.Identity.HandlerAs(http.HandlerFunc(back), identity.Rollback)
+	admitted := s.Identity.HandlerAs(answering(back), identity.Rollback)
 	mux.Handle("POST "+identity.Rollback, http.NewCrossOriginProtection().Handler(admitted))
 }
 
 // back answers POST /v1/models/{model}/back. With ?from=VERSION it acts only if that is the current version, so that
 // the request can be repeated safely.
-func (s *Server) back(w http.ResponseWriter, r *http.Request) {
+func (s *Server) back(_ http.ResponseWriter, r *http.Request) (any, error) {
 	m, err := s.model(r.PathValue("model"))
 	if err == nil {
 		err = m.back(r.Context(), r.URL.Query().Get("from"))
 	}
 	if err != nil {
-		fail(w, err)
-		return
+		return nil, err
 	}
-	answer(w, m.status())
+	return m.status(), nil
 }
 
 // back withdraws the current version in favor of the latest earlier one that can be loaded. The store records it, so

@@ -59,7 +59,7 @@ func goBack(t *testing.T, s *Server, query string, want int) {
 	w := httptest.NewRecorder()
 	r := httptest.NewRequest(http.MethodPost, "/v1/models/clicks/back"+query, nil)
 	r.SetPathValue("model", "clicks")
-	s.back(w, r)
+	answering(s.back).ServeHTTP(w, r)
 	if w.Code != want {
 		t.Fatalf("back%s: %d %s, want %d", query, w.Code, w.Body, want)
 	}

@@ -95,8 +95,7 @@ func (f *followed) begin(text string, named bool, read func(*engine.Request) err
 
 // readOrClose calls read, and closes the request if that fails.
 func readOrClose(q *engine.Request, read func(*engine.Request) error) error {
-	err := read(q)
-	if err != nil {
+	if err := read(q); err != nil {
 		return cmp.Or(err, q.Close())
 	}
 	return nil

@@ -24,14 +24,14 @@ const (
 // tensorFlow adds the REST API of TensorFlow Serving. KServe's first protocol is a part of it.
 func (s *Server) tensorFlow(mux *http.ServeMux) {
 	for _, path := range []string{"/v1/models/{model}", "/v1/models/{model}/versions/{version}", "/v1/models/{model}/labels/{version}"} {
-		mux.HandleFunc("POST "+path, s.callMethod)
-		mux.HandleFunc("GET "+path, s.state)
-		mux.HandleFunc("GET "+path+"/metadata", s.withModel(s.signature))
+		mux.Handle("POST "+path, failing(s.callMethod))
+		mux.Handle("GET "+path, answering(s.state))
+		mux.Handle("GET "+path+"/metadata", s.describing(signature))
 	}
 }
 
 // callMethod answers a request for scores.
-func (s *Server) callMethod(w http.ResponseWriter, r *http.Request) {
+func (s *Server) callMethod(w http.ResponseWriter, r *http.Request) error {
 	model, version := r.PathValue("model"), r.PathValue("version")
 	last := &model
 	if version != "" {
@@ -40,34 +40,28 @@ func (s *Server) callMethod(w http.ResponseWriter, r *http.Request) {
 	for _, method := range []string{methodPredict, methodRegress, methodClassify} {
 		if name, ok := strings.CutSuffix(*last, ":"+method); ok {
 			*last = name
-			s.predict(w, r, model, version, method)
-			return
+			return s.predict(w, r, model, version, method)
 		}
 	}
 	http.NotFound(w, r)
+	return nil
 }
 
 // state reports one version, or all that are loaded.
-func (s *Server) state(w http.ResponseWriter, r *http.Request) {
-	m, err := s.model(r.PathValue("model"))
+func (s *Server) state(_ http.ResponseWriter, r *http.Request) (any, error) {
+	m, versions, err := s.selected(r.PathValue("model"), r.PathValue("version"))
 	if err != nil {
-		fail(w, err)
-		return
-	}
-	versions, err := m.selected(r.PathValue("version"))
-	if err != nil {
-		fail(w, err)
-		return
+		return nil, err
 	}
 	var all []any
 	for _, v := range versions {
 		all = append(all, map[string]any{"version": v.number(), "state": "AVAILABLE", "status": map[string]string{"error_code": "OK", "error_message": ""}})
 	}
-	answer(w, map[string]any{"name": m.name, "ready": s.Ready() == nil, "model_version_status": all})
+	return map[string]any{"name": m.name, "ready": s.Ready() == nil, "model_version_status": all}, nil
 }
 
 // signature describes the inputs and the output, in the JSON form of a SignatureDef.
-func (s *Server) signature(w http.ResponseWriter, r *http.Request, q *engine.Request) error {
+func signature(model string, q *engine.Request) any {
 	byName := func(all []metadataTensor) map[string]any {
 		tensors := map[string]any{}
 		for _, t := range all {
@@ -84,12 +78,11 @@ func (s *Server) signature(w http.ResponseWriter, r *http.Request, q *engine.Req
 	if !numbered(number) {
 		number = fmt.Sprint(q.Model().Step)
 	}
-	answer(w, map[string]any{
-		"model_spec": map[string]string{"name": r.PathValue("model"), "signature_name": "", "version": number},
+	return map[string]any{
+		"model_spec": map[string]string{"name": model, "signature_name": "", "version": number},
 		"metadata": map[string]any{"signature_def": map[string]any{"signature_def": map[string]any{"serving_default": map[string]any{
 			"inputs": byName(inputsOf(q)), "outputs": byName(outputsOf(q)), "method_name": "tensorflow/serving/predict"}}}},
-	})
-	return nil
+	}
 }
 
 // checkMethod refuses a method whose answer has no room for the predictions of a model.

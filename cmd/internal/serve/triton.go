@@ -21,23 +21,15 @@ var extensions = []string{"binary_tensor_data", "model_configuration", "statisti
 
 // tritonRoutes adds what Triton has over HTTP besides the Open Inference Protocol.
 func (s *Server) tritonRoutes(mux *http.ServeMux) {
-	statistics := func(w http.ResponseWriter, r *http.Request) {
-		all, err := s.statistics(&triton.ModelRequest{Name: r.PathValue("model"), Version: r.PathValue("version")})
-		if err != nil {
-			fail(w, err)
-			return
-		}
-		answer(w, all)
-	}
+	statistics := answering(func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		return s.statistics(&triton.ModelRequest{Name: r.PathValue("model"), Version: r.PathValue("version")})
+	})
 	if s.models["stats"] == nil { // else the path is that of this model's metadata
-		mux.HandleFunc("GET /v2/models/stats", statistics)
+		mux.Handle("GET /v2/models/stats", statistics)
 	}
 	for _, path := range modelPaths {
-		mux.HandleFunc("GET "+path+"/stats", statistics)
-		mux.HandleFunc("GET "+path+"/config", s.withModel(func(w http.ResponseWriter, r *http.Request, q *engine.Request) error {
-			answer(w, configOf(r.PathValue("model"), q))
-			return nil
-		}))
+		mux.Handle("GET "+path+"/stats", statistics)
+		mux.Handle("GET "+path+"/config", s.describing(func(model string, q *engine.Request) any { return configOf(model, q) }))
 	}
 	mux.HandleFunc("POST /v2/repository/index", func(w http.ResponseWriter, _ *http.Request) { answer(w, s.index().Models) })
 }
@@ -149,11 +141,7 @@ func (s *Server) statistics(r *triton.ModelRequest) (*triton.StatisticsResponse,
 	}
 	all := new(triton.StatisticsResponse)
 	for _, name := range names {
-		m, err := s.model(name)
-		if err != nil {
-			return nil, err
-		}
-		versions, err := m.selected(r.GetVersion())
+		_, versions, err := s.selected(name, r.GetVersion())
 		if err != nil {
 			return nil, err
 		}

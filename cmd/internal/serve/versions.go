@@ -145,17 +145,21 @@ func (f *followed) notFound(err error) error {
 	return failure{http.StatusNotFound, fmt.Errorf("model %s has %w", f.name, err)}
 }
 
-// selected returns one version, or all that are loaded if text is empty.
-func (f *followed) selected(text string) ([]*version, error) {
+// selected returns a model with one of its versions, or with all that are loaded if text is empty.
+func (s *Server) selected(model, text string) (*followed, []*version, error) {
+	f, err := s.model(model)
+	if err != nil {
+		return nil, nil, err
+	}
 	is := f.standing.Load()
 	if text == "" {
-		return is.all(), nil
+		return f, is.all(), nil
 	}
 	v, err := is.find(text)
 	if err != nil {
-		return nil, f.notFound(err)
+		return nil, nil, f.notFound(err)
 	}
-	return []*version{v}, nil
+	return f, []*version{v}, nil
 }
 
 // request begins a request to a version, as find understands it.

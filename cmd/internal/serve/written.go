@@ -63,11 +63,17 @@ func (e *written) fits(records, each int) error {
 
 var errObject = errors.New("an element of a tensor cannot be an object")
 
+// skipBrackets goes on to the next element, in whichever list it is.
+func (e *written) skipBrackets() (err error) {
+	for err == nil && (e.json.PeekKind() == '[' || e.json.PeekKind() == ']') {
+		_, err = e.json.ReadToken()
+	}
+	return err
+}
+
 func (e *written) next() (request.Value, error) {
-	for e.json.PeekKind() == '[' || e.json.PeekKind() == ']' {
-		if _, err := e.json.ReadToken(); err != nil {
-			return request.Value{}, err
-		}
+	if err := e.skipBrackets(); err != nil {
+		return request.Value{}, err
 	}
 	v, err := e.json.ReadValue()
 	if err != nil {
@@ -119,13 +125,9 @@ func (e *written) number(text string) (x request.Value, err error) {
 }
 
 func (e *written) end() error {
-	for e.json.PeekKind() == '[' || e.json.PeekKind() == ']' {
-		if _, err := e.json.ReadToken(); err != nil {
-			return err
-		}
-	}
-	if e.json.PeekKind() != jsontext.KindInvalid {
+	err := e.skipBrackets()
+	if err == nil && e.json.PeekKind() != jsontext.KindInvalid {
 		return errCount
 	}
-	return nil
+	return err
 }

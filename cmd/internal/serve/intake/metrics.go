@@ -1,6 +1,9 @@
 package intake
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+)
 
 type metrics struct {
 	events        *prometheus.CounterVec
@@ -12,17 +15,14 @@ func newMetrics(to prometheus.Registerer) *metrics {
 	gauge := func(name, help string) prometheus.GaugeOpts {
 		return prometheus.GaugeOpts{Namespace: "fathom", Subsystem: "serve", Name: name, Help: help}
 	}
-	m := &metrics{
-		events: prometheus.NewCounterVec(prometheus.CounterOpts(gauge("events_total",
+	with := promauto.With(to)
+	return &metrics{
+		events: with.NewCounterVec(prometheus.CounterOpts(gauge("events_total",
 			"Events or labelled records that were taken, refused, written to the folder, repeated, skipped as unreadable, evicted from memory, or unshared because Redis was down.")), []string{"outcome"}),
-		held:    prometheus.NewGauge(gauge("events_held", "Events in memory that a loaded model lacks.")),
-		waiting: prometheus.NewGauge(gauge("events_waiting", "Events that are taken and not yet in the folder.")),
-		up:      prometheus.NewGaugeVec(gauge("events_up", "1 if the last attempt to write the folder, to read it, or to reach Redis has worked, else 0."), []string{"part"}),
+		held:    with.NewGauge(gauge("events_held", "Events in memory that a loaded model lacks.")),
+		waiting: with.NewGauge(gauge("events_waiting", "Events that are taken and not yet in the folder.")),
+		up:      with.NewGaugeVec(gauge("events_up", "1 if the last attempt to write the folder, to read it, or to reach Redis has worked, else 0."), []string{"part"}),
 	}
-	if to != nil {
-		to.MustRegister(m.events, m.held, m.waiting, m.up)
-	}
-	return m
 }
 
 func (m *metrics) count(outcome string, n int) { m.events.WithLabelValues(outcome).Add(float64(n)) }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
@@ -133,18 +132,31 @@ func (r *reader) readFile(ctx context.Context, coming *engine.Model, last readin
 // follow reads the files that others write, until ctx ends.
 func (r *reader) follow(ctx context.Context) {
 	h := health{setting: r.setting, part: "read", consequence: "the folder of the events cannot be read, so those of other servers may be missing"}
-	var before map[string]discovery.Arrived
+	list := func(ctx context.Context) ([]discovery.Arrived, error) {
+		return discovery.Arrivals(ctx, r.dataOf(r.Folder))
+	}
+	watchFolder(ctx, h, nil, list, r.readNew)
+}
+
+// watchFolder lists a folder until ctx ends, or earlier if soon asks for it. look gets each listing with its own last result.
+func watchFolder[F any](ctx context.Context, h health, soon <-chan struct{}, list func(context.Context) ([]F, error),
+	look func(ctx context.Context, files []F, before map[string]F) (map[string]F, error)) {
+	var before map[string]F
 	for ctx.Err() == nil {
 		began := time.Now()
-		files, err := discovery.Arrivals(ctx, r.dataOf(r.Folder))
+		files, err := list(ctx)
 		listing := time.Since(began)
 		if err == nil {
-			before, err = r.readNew(ctx, files, before)
+			before, err = look(ctx, files, before)
 		}
 		if ctx.Err() == nil {
 			h.note(err)
 		}
-		ctxtime.Sleep(ctx, max(lookPause, min(lookShare*listing, lookPauseMax)))
+		select {
+		case <-ctx.Done():
+		case <-soon:
+		case <-time.After(max(lookPause, min(lookShare*listing, lookPauseMax))):
+		}
 	}
 }
 

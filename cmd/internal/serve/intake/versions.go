@@ -174,23 +174,7 @@ func (f *Feedback) content(ctx context.Context, name string) ([]byte, error) {
 // follow reads the files that others write, change or delete, until ctx ends.
 func (f *Feedback) follow(ctx context.Context) {
 	h := health{setting: f.setting, part: "read", consequence: "the folder of the feedback cannot be read, so that of other servers may be missing"}
-	var before map[string]listed
-	for ctx.Err() == nil {
-		began := time.Now()
-		files, err := f.list(ctx)
-		listing := time.Since(began)
-		if err == nil {
-			before, err = f.look(ctx, files, before)
-		}
-		if ctx.Err() == nil {
-			h.note(err)
-		}
-		select {
-		case <-ctx.Done():
-		case <-f.soon:
-		case <-time.After(max(lookPause, min(lookShare*listing, lookPauseMax))):
-		}
-	}
+	watchFolder(ctx, h, f.soon, f.list, f.look)
 }
 
 // look brings the versions up to date with a listing. It returns the listing, or after an error the one before.

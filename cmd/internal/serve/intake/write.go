@@ -41,13 +41,12 @@ type batch[T any] struct {
 func (b *batch[T]) wait(ctx context.Context) error {
 	select {
 	case <-b.done:
-		if b.err != nil { // the log has the cause, which may name private places
-			return ErrNotDurable
+		if b.err == nil {
+			return nil
 		}
-		return nil
 	case <-ctx.Done():
-		return ErrNotDurable
 	}
+	return ErrNotDurable // the log has the cause, which may name private places
 }
 
 // writer puts events into the folder. Those that arrive while it writes a file go into the next one together (group commit), and
