@@ -11,9 +11,8 @@ import (
 
 // shifted returns x [..] of int64 without its last bits.
 func (b *builder) shifted(x onnx.Value, by ...uint64) onnx.Value {
-	x = b.With("Cast", onnx.Attrs{"to": int(onnx.Uint64)}, x)
-	x = b.With("BitShift", onnx.Attrs{"direction": "RIGHT"}, x, onnx.Numbers(b.Graph, by, len(by)))
-	return b.With("Cast", onnx.Attrs{"to": int(onnx.Int64)}, x)
+	x = b.With("BitShift", onnx.Attrs{"direction": "RIGHT"}, b.cast(x, onnx.Uint64), onnx.Numbers(b.Graph, by, len(by)))
+	return b.cast(x, onnx.Int64)
 }
 
 // rowKeys returns the keys [rows, slots] of the rows that keys [rows, fields] read: embedding.Key.Row.
@@ -38,10 +37,8 @@ func (b *builder) rowKeys(keys onnx.Value, slots []slot, fields int) onnx.Value 
 	some := func(v uint64) uint64 { return max(1, v) } // of the slots that have none
 	x := b.mix(b.Do("BitwiseXor", keys, of(func(k embedding.Key) uint64 { return k.Salt })))
 	// The hash is a number without a sign.
-	x = b.With("Cast", onnx.Attrs{"to": int(onnx.Uint64)}, x)
-	x = b.Do("Mod", x, b.With("Cast", onnx.Attrs{"to": int(onnx.Uint64)}, of(func(k embedding.Key) uint64 { return some(k.Of) })))
-	x = b.With("Cast", onnx.Attrs{"to": int(onnx.Int64)}, x)
-	x = b.Do("Div", x, of(func(k embedding.Key) uint64 { return some(k.Divide) }))
+	x = b.Do("Mod", b.cast(x, onnx.Uint64), b.cast(of(func(k embedding.Key) uint64 { return some(k.Of) }), onnx.Uint64))
+	x = b.Do("Div", b.cast(x, onnx.Int64), of(func(k embedding.Key) uint64 { return some(k.Divide) }))
 	x = b.Do("Mod", x, of(func(k embedding.Key) uint64 { return some(k.Buckets) }))
 	const golden = 0x9e3779b97f4a7c15
 	x = b.mix(b.Do("Add", b.Do("Mul", x, b.int64(golden-1<<64)), of(func(k embedding.Key) uint64 { return k.Home })))
@@ -64,7 +61,7 @@ func (b *builder) codes(keys onnx.Value, fields int) onnx.Value {
 	bytes := b.shifted(b.Do("Unsqueeze", keys, b.Ints(2)), 0, 8, 16, 24, 32, 40, 48, 56)
 	// From -128 to 127.
 	bytes = b.Do("Sub", b.Do("Mod", b.Do("Add", bytes, b.int64(128)), b.int64(256)), b.int64(128))
-	x := b.Do("Div", b.With("Cast", onnx.Attrs{"to": int(onnx.Float32)}, bytes), b.Scalar(128))
+	x := b.Do("Div", b.cast(bytes, onnx.Float32), b.Scalar(128))
 	return b.Reshape(x, -1, fields*embedding.Codes)
 }
 
@@ -90,7 +87,7 @@ func (b *builder) selected(columns []onnx.Value) []onnx.Value {
 	factors := slices.Clone(masks)
 	supernet.ClusterMasks(factors, gates)
 	logits := net.Graph(b.Graph, b.tensors(last-len(net.Params()), last), columns[len(columns)-1])
-	sample := b.Do("Where", b.Do("Greater", logits, b.Scalar(0)), b.Scalar(1), b.Scalar(0))
+	sample := b.greater(logits, b.Scalar(0))
 	differ := b.With("Gemm", onnx.Attrs{"transB": 1}, sample, onnx.Numbers(b.Graph, centres, clusters, gates), onnx.Numbers(b.Graph, open, clusters))
 	cluster := b.With("ArgMin", onnx.Attrs{"axis": 1, "keepdims": 0}, differ)
 	c := slices.IndexFunc(b.plan.Columns, func(c model.Column) bool { return c.Name == model.Embedding })

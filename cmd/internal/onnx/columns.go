@@ -23,11 +23,11 @@ func (b *builder) columns(bags []bag) []onnx.Value {
 	for _, c := range b.plan.Columns {
 		widths = append(widths, c.Width)
 	}
-	parts := make([][]onnx.Value, len(widths), len(widths)+1)
 	coded := b.job.Spec.Embedding.Selector != nil
 	if coded {
-		widths, parts = append(widths, embedding.Codes), append(parts, nil)
+		widths = append(widths, embedding.Codes)
 	}
+	parts := make([][]onnx.Value, len(widths))
 	var order []int // of the fields in the parts
 	for _, of := range bags {
 		values := b.read(of)
@@ -80,7 +80,7 @@ func (b *builder) weighed(of bag, values onnx.Value, width int) onnx.Value {
 func (b *builder) read(of bag) []onnx.Value {
 	pieces := make([]pieces, len(b.plan.Columns))
 	for c, column := range b.plan.Columns {
-		pieces[c].target = target{factor: slices.Repeat([]int{-1}, len(of.fields)*column.Width)}
+		pieces[c].factor = slices.Repeat([]int{-1}, len(of.fields)*column.Width)
 	}
 	for _, l := range b.finds {
 		slots := b.slots(l, of.fields)
@@ -134,12 +134,8 @@ func (b *builder) slots(l *lookup, fields []int) (all []slot) {
 type pieces struct {
 	values []onnx.Value
 	width  int // of the values so far
-	target
-}
-
-// target has, for every element of a column, the numbers of the values that are added up, and of the
-// one that their sum is multiplied with; -1 is for none.
-type target struct {
+	// For every element of the column, sums has the numbers of the values that are added up, and factor that of the
+	// one that their sum is multiplied with; -1 is for none.
 	sums   [][]int
 	factor []int
 }

@@ -24,9 +24,7 @@ func (b *builder) setNumbers() error {
 		keys := []shard.Key{h.Missing()}
 		switch {
 		case f.Type == "numeric" && f.Transform == "bucket":
-			for v := int64(freshBucketMin); v <= freshBucketMax; v++ {
-				keys = append(keys, h.Int(v))
-			}
+			keys = append(keys, bucketKeysOf(h, freshBucketMin, freshBucketMax)...)
 		case f.Type == "numeric":
 			keys = append(keys, h.Value())
 		}
@@ -74,7 +72,9 @@ func (b *builder) told(field int, keys []shard.Key) (map[shard.Key]bool, error) 
 // differ reports whether keys without a row read as other weights each.
 func (b *builder) differ(of int) bool {
 	s := b.from.Manifest.Tables[of].Schema
-	return !s.Closed && len(s.Common) == 0 && slices.ContainsFunc(s.Columns, func(c table.Column) bool {
-		return c.Init.Kind == random.Normal || c.Init.Kind == random.Uniform
-	})
+	return !s.Closed && len(s.Common) == 0 && slices.ContainsFunc(s.Columns, beginsRandom)
+}
+
+func beginsRandom(c table.Column) bool {
+	return c.Init.Kind == random.Normal || c.Init.Kind == random.Uniform
 }

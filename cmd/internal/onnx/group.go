@@ -8,7 +8,7 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/onnx"
-	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -96,15 +96,7 @@ func (b *builder) others(table int) ([][]float32, error) {
 		return slices.Repeat([][]float32{fallback}, max(1, len(of.Common))), nil
 	}
 	if len(of.Common) > 0 {
-		var rows [][]float32
-		for _, k := range of.Common {
-			row, err := b.row(table, k)
-			if err != nil {
-				return nil, err
-			}
-			rows = append(rows, row)
-		}
-		return rows, nil
+		return parallel.Map(len(of.Common), 1, func(i int) ([]float32, error) { return b.row(table, of.Common[i]) })
 	}
 	row, err := b.row(table, unknownKey)
 	if err == nil && of.OOV && zero(row) {
@@ -113,7 +105,7 @@ func (b *builder) others(table int) ([][]float32, error) {
 	}
 	at := 0
 	for _, c := range b.from.Manifest.Tables[table].Schema.Columns {
-		if c.Init.Kind == random.Normal || c.Init.Kind == random.Uniform {
+		if beginsRandom(c) {
 			clear(row[at : at+c.Width])
 		}
 		at += c.Width
@@ -202,14 +194,14 @@ func (b *builder) gather(g *group, c int, rows onnx.Value) onnx.Value {
 	x := b.Do("Gather", g.values[c], rows)
 	switch g.columnFormat(g.columns[c]) {
 	case onnx.Float16:
-		return b.With("Cast", onnx.Attrs{"to": int(onnx.Float32)}, x)
+		return b.cast(x, onnx.Float32)
 	case onnx.Uint8: // runtimes do not know the type: a table has its 256 numbers
 		numbers, codes := make([]float32, 256), make([]byte, 256)
 		for i := range codes {
 			codes[i] = byte(i)
 		}
 		embedding.Decode(embedding.F8, numbers, codes)
-		return b.Do("Gather", onnx.Numbers(b.Graph, numbers, 256), b.With("Cast", onnx.Attrs{"to": int(onnx.Int32)}, x))
+		return b.Do("Gather", onnx.Numbers(b.Graph, numbers, 256), b.cast(x, onnx.Int32))
 	}
 	return x
 }

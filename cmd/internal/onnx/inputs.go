@@ -75,10 +75,7 @@ func (b *builder) setLists(names []string) error {
 // hasTexts reports whether the keys of a field are those of texts in its column.
 func hasTexts(f job.Field) bool { return f.Type != "numeric" && f.Part == "" && !f.Crossed() }
 
-// nameOfRows is the field whose rows a field reads.
-func nameOfRows(f job.Field) string { return f.KeyName() }
-
-func hasherOf(f job.Field) shard.Hasher { return shard.NewHasher(nameOfRows(f)) }
+func hasherOf(f job.Field) shard.Hasher { return shard.NewHasher(f.KeyName()) }
 
 // inputs adds an input for every field that reads a column, and makes keys and weights of all fields.
 func (b *builder) inputs() (bags []bag) {
@@ -224,7 +221,8 @@ func (b *builder) withMissing(x onnx.Value) onnx.Value {
 	return x
 }
 
-func (b *builder) int64(v int64) onnx.Value { return onnx.Numbers(b.Graph, []int64{v}) }
+func (b *builder) int64(v int64) onnx.Value    { return onnx.Numbers(b.Graph, []int64{v}) }
+func (b *builder) double(v float64) onnx.Value { return onnx.Numbers(b.Graph, []float64{v}) }
 
 // ones has the shape of x.
 func (b *builder) ones(x onnx.Value) onnx.Value {
@@ -243,12 +241,11 @@ func (b *builder) bucketKeys(x onnx.Value, fields []int) onnx.Value {
 			keys = append(keys, int64(hasherOf(b.fields[f]).Int(v)))
 		}
 	}
-	float64s := func(v float64) onnx.Value { return onnx.Numbers(b.Graph, []float64{v}) }
-	x = b.With("Cast", onnx.Attrs{"to": int(onnx.Float64)}, x)
-	ln := b.Do("Log", b.Do("Max", x, float64s(1)))
-	bucket := b.Do("Floor", b.Do("Where", b.Do("Greater", x, float64s(2)), b.Do("Mul", ln, ln), x))
-	bucket = b.Do("Min", b.Do("Max", bucket, float64s(bucketMin-1)), float64s(bucketMax))
-	at := b.Do("Add", b.With("Cast", onnx.Attrs{"to": int(onnx.Int64)}, bucket), onnx.Numbers(b.Graph, begins, len(begins)))
+	x = b.cast(x, onnx.Float64)
+	ln := b.Do("Log", b.Do("Max", x, b.double(1)))
+	bucket := b.Do("Floor", b.Do("Where", b.Do("Greater", x, b.double(2)), b.Do("Mul", ln, ln), x))
+	bucket = b.Do("Min", b.Do("Max", bucket, b.double(bucketMin-1)), b.double(bucketMax))
+	at := b.Do("Add", b.cast(bucket, onnx.Int64), onnx.Numbers(b.Graph, begins, len(begins)))
 	return b.Do("Gather", onnx.Numbers(b.Graph, keys, len(keys)), at)
 }
 

@@ -22,7 +22,14 @@ func (b *builder) merged(tables []int, f func(table int, k shard.Key, row []floa
 	}()
 	for _, t := range tables {
 		c := &cursor{table: t}
-		c.pull, c.stop = iter.Pull(b.rows(t, &c.err))
+		c.pull, c.stop = iter.Pull2(func(yield func(shard.Key, []float32) bool) {
+			c.err = b.scan(t, func(k shard.Key, row []float32) error {
+				if !yield(k, row) {
+					return errStopped
+				}
+				return nil
+			})
+		})
 		if c.next() {
 			next = append(next, c)
 		} else if c.err != nil {
@@ -32,7 +39,7 @@ func (b *builder) merged(tables []int, f func(table int, k shard.Key, row []floa
 	heap.Init(&next)
 	for len(next) > 0 {
 		c := next[0]
-		if err := f(c.table, c.row.key, c.row.weights); err != nil {
+		if err := f(c.table, c.key, c.row); err != nil {
 			return err
 		}
 		if c.next() {
@@ -44,25 +51,7 @@ func (b *builder) merged(tables []int, f func(table int, k shard.Key, row []floa
 	return nil
 }
 
-// keyed is a row with its key.
-type keyed struct {
-	key     shard.Key
-	weights []float32
-}
-
 var errStopped = errors.New("no more rows are needed")
-
-// rows goes over a table; err is set when it ends early.
-func (b *builder) rows(table int, err *error) iter.Seq[keyed] {
-	return func(yield func(keyed) bool) {
-		*err = b.scan(table, func(k shard.Key, row []float32) error {
-			if !yield(keyed{k, row}) {
-				return errStopped
-			}
-			return nil
-		})
-	}
-}
 
 // scan calls f for the rows of a table and for those of its new keys, by ascending key.
 func (b *builder) scan(table int, f func(k shard.Key, row []float32) error) error {
@@ -109,14 +98,15 @@ func (b *builder) rowsOf(table int) int {
 // cursor stands on a row of a table.
 type cursor struct {
 	table int
-	row   keyed
-	pull  func() (keyed, bool)
+	key   shard.Key
+	row   []float32
+	pull  func() (shard.Key, []float32, bool)
 	stop  func()
 	err   error
 }
 
 func (c *cursor) next() (ok bool) {
-	c.row, ok = c.pull()
+	c.key, c.row, ok = c.pull()
 	return ok
 }
 
@@ -124,7 +114,7 @@ func (c *cursor) next() (ok bool) {
 type cursors []*cursor
 
 func (c cursors) Len() int           { return len(c) }
-func (c cursors) Less(i, j int) bool { return c[i].row.key < c[j].row.key }
+func (c cursors) Less(i, j int) bool { return c[i].key < c[j].key }
 func (c cursors) Swap(i, j int)      { c[i], c[j] = c[j], c[i] }
 func (c *cursors) Push(x any)        { *c = append(*c, x.(*cursor)) }
 func (c *cursors) Pop() any {

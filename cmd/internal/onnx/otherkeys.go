@@ -96,7 +96,7 @@ func (b *builder) removedKeys(d job.Data) (keys []shard.Key, err error) {
 
 func (b *builder) keysOfColumn(d job.Data, column string) ([]shard.Key, error) {
 	h := shard.NewHasher(column)
-	keys := slices.Concat([]shard.Key{h.Missing(), h.Common()}, binKeysOf(h, lastYear+1), bucketKeysOf(h))
+	keys := slices.Concat([]shard.Key{h.Missing(), h.Common()}, binKeysOf(h, lastYear+1), bucketKeysOf(h, bucketMin, bucketMax))
 	v, err := newVocabulary(d, job.Field{Name: column, Column: column, Type: "categorical"})
 	if err != nil {
 		return keys, err

@@ -168,7 +168,7 @@ func (b *builder) inputKeys(field int) []shard.Key {
 			}
 		}
 	case f.Transform == "bucket":
-		keys = append(keys, bucketKeysOf(h)...)
+		keys = append(keys, bucketKeysOf(h, bucketMin, bucketMax)...)
 	default:
 		keys = append(keys, h.Value())
 	}
@@ -184,8 +184,8 @@ func binKeysOf(h shard.Hasher, bins int) []shard.Key {
 	return keys
 }
 
-func bucketKeysOf(h shard.Hasher) (keys []shard.Key) {
-	for v := int64(bucketMin); v <= bucketMax; v++ {
+func bucketKeysOf(h shard.Hasher, first, last int64) (keys []shard.Key) {
+	for v := first; v <= last; v++ {
 		keys = append(keys, h.Int(v))
 	}
 	return keys

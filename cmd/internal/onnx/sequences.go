@@ -74,7 +74,7 @@ func (b *builder) history(h model.History, singles bag) (events, mask onnx.Value
 	mask = b.greater(b.RowSum(chosen), slots)
 	// The place of event j is the number of places up to which at most j are chosen.
 	places := b.Sum(b.greater(slots, b.Do("Unsqueeze", b.Do("CumSum", chosen, b.int64(1)), b.Ints(2))), 1)
-	places = b.With("Cast", onnx.Attrs{"to": int(onnx.Int64)}, b.Do("Mul", places, mask))
+	places = b.cast(b.Do("Mul", places, mask), onnx.Int64)
 	var keys []onnx.Value
 	for _, f := range h.Fields {
 		keys = append(keys, b.Reshape(b.With("GatherElements", onnx.Attrs{"axis": 1}, b.events[f], places), -1, 1))

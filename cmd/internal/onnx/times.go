@@ -48,22 +48,21 @@ func (b *builder) ageInput(f job.Field) onnx.Value {
 
 // timeInput adds an input of times [n, 1], and returns them with the mask of those that are not missing.
 func (b *builder) timeInput(name, format string) (seconds whole, present onnx.Value) {
-	double := func(v float64) onnx.Value { return onnx.Numbers(b.Graph, []float64{v}) }
 	x := b.Input(name, onnx.Float64, "n", "1")
 	present = b.Do("Equal", x, x)
 	for _, text := range b.job.Spec.Data.Missing {
 		if v, err := dataset.ParseNumber(text); err == nil {
-			present = b.Do("Equal", b.Do("Sub", b.cast(present, onnx.Int64), b.cast(b.Do("Equal", x, double(v)), onnx.Int64)), b.int64(1))
+			present = b.Do("Equal", b.Do("Sub", b.cast(present, onnx.Int64), b.cast(b.Do("Equal", x, b.double(v)), onnx.Int64)), b.int64(1))
 		}
 	}
-	x = b.Do("Where", present, x, double(0))
+	x = b.Do("Where", present, x, b.double(0))
 	if format == "" {
-		unit := double(1)
+		unit := b.double(1)
 		for _, n := range []float64{1e3, 1e6, 1e9} {
-			unit = b.Do("Where", b.Do("Greater", double(1e7*n), b.Do("Abs", x)), unit, double(n))
+			unit = b.Do("Where", b.Do("Greater", b.double(1e7*n), b.Do("Abs", x)), unit, b.double(n))
 		}
-		x = b.Do("Max", b.Do("Floor", b.Do("Div", x, unit)), double(-daysTo1970*daySeconds))
-		x = b.Do("Min", x, double((daysTo10000-daysTo1970)*daySeconds))
+		x = b.Do("Max", b.Do("Floor", b.Do("Div", x, unit)), b.double(-daysTo1970*daySeconds))
+		x = b.Do("Min", x, b.double((daysTo10000-daysTo1970)*daySeconds))
 		seconds = whole{b, b.cast(x, onnx.Int64)}.plus(daysTo1970 * daySeconds)
 	} else {
 		seconds = secondsOfDigits(whole{b, b.cast(x, onnx.Int64)}, format)

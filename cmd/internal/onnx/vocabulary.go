@@ -26,7 +26,7 @@ type vocabulary struct {
 // newVocabulary returns an empty one, which reads the items of a list one by one.
 func newVocabulary(d job.Data, f job.Field) (*vocabulary, error) {
 	one := f
-	one.Name, one.Separator, one.Share, one.Sequence, one.ScoringValue = nameOfRows(f), "", "", "", ""
+	one.Name, one.Separator, one.Share, one.Sequence, one.ScoringValue = f.KeyName(), "", "", "", ""
 	one.Key, one.Size, one.Weights, one.WithoutKeys = "", 0, "", nil
 	one.Pair = nil
 	d.Fields, d.Dense = []job.Field{one}, nil
@@ -47,10 +47,8 @@ func readValues(ctx context.Context, d job.Data, lists map[string]bool) (map[str
 		if err != nil {
 			return nil, err
 		}
-		for _, text := range append(d.AllMissing(), f.Padding) {
-			if err := v.addItem(text); err != nil {
-				return nil, err
-			}
+		if err := v.addItems(append(d.AllMissing(), f.Padding)); err != nil {
+			return nil, err
 		}
 		all[f.Name], fields = v, append(fields, v)
 		if !slices.Contains(columns, f.Column) {
@@ -78,13 +76,11 @@ func readValues(ctx context.Context, d job.Data, lists map[string]bool) (map[str
 func shareValues(fields []*vocabulary) error {
 	for _, v := range fields {
 		for _, other := range fields {
-			if v == other || nameOfRows(v.field) != nameOfRows(other.field) {
+			if v == other || v.field.KeyName() != other.field.KeyName() {
 				continue
 			}
-			for _, text := range slices.Sorted(maps.Keys(other.keys)) {
-				if err := v.addItem(text); err != nil {
-					return err
-				}
+			if err := v.addItems(slices.Sorted(maps.Keys(other.keys))); err != nil {
+				return err
 			}
 		}
 	}
@@ -97,25 +93,24 @@ func (v *vocabulary) add(text string, list bool) error {
 	case v.field.Key+v.field.Weights != "", list && v.field.Separator == "" && strings.HasPrefix(text, "[{"):
 		return v.addEntries(text)
 	case v.field.Separator != "":
-		for item := range strings.SplitSeq(text, v.field.Separator) {
-			if err := v.addItem(item); err != nil {
-				return err
-			}
-		}
-		return nil
+		return v.addItems(strings.Split(text, v.field.Separator))
 	case list && !slices.Contains(append(job.MissingTexts(), ""), text):
 		items, ok := dataset.ListItems(text)
 		if !ok {
 			return fmt.Errorf("%w: values: field %s has lists, and %q is none: give Parquet or Arrow files", ErrOptions, v.field.Name, text)
 		}
-		for _, item := range items {
-			if err := v.addItem(item); err != nil {
-				return err
-			}
-		}
-		return nil
+		return v.addItems(items)
 	}
 	return v.addItem(text)
+}
+
+func (v *vocabulary) addItems(texts []string) error {
+	for _, text := range texts {
+		if err := v.addItem(text); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // addEntries takes in what the field reads of a map or a vector.
