@@ -5,19 +5,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/fathom-train/fathom/cmd/internal/predict"
+	"github.com/fathom-train/fathom/cmd/internal/train"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/proto/version"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/finish"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
@@ -157,10 +156,8 @@ func (t *Tuner) writeJob(path string, best *Trial) error {
 	if err != nil {
 		return err
 	}
-	return newfile.Write(path, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w, "# The best job of fathom tune: trial %d of %d (%s).\n%s", best.Number, len(t.Trials), best.changes(), text)
-		return err
-	})
+	head := fmt.Appendf(nil, "# The best job of fathom tune: trial %d of %d (%s).\n", best.Number, len(t.Trials), best.changes())
+	return train.WriteFile(path, append(head, text...))
 }
 
 // testSplits names the test split, if the job has one.

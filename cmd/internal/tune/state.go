@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,7 +17,6 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/filelock"
-	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
@@ -152,11 +150,6 @@ func Load(dir string) (*State, error) {
 		return s, s.set(fmt.Sprint("spec.data.rules=", job.RulesPortable))
 	}
 	return s, nil
-}
-
-// Save stores the state in one step.
-func (s *State) Save(dir string) error {
-	return newfile.Write(filepath.Join(dir, stateFile), func(w io.Writer) error { return json.NewEncoder(w).Encode(s) })
 }
 
 // MoveData says that the data are now in another directory.

@@ -110,9 +110,10 @@ func (t *Tuner) Close() error { return errors.Join(t.save(), t.scoring.close()) 
 
 func (t *Tuner) spent() float64 { return t.before + t.Now().Sub(t.began).Seconds() }
 
+// save stores the state in one step.
 func (t *Tuner) save() error {
 	t.Seconds = t.spent()
-	return t.Save(t.Dir)
+	return newfile.Write(filepath.Join(t.Dir, stateFile), func(w io.Writer) error { return json.NewEncoder(w).Encode(t.State) })
 }
 
 // stopSeconds is about how long it takes to cancel a trial and to stop a local cluster.

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -84,9 +85,7 @@ func (r *Recorder) writeAfter(pause time.Duration) {
 	}
 	r.written = r.now()
 	err := newfile.Write(filepath.Join(r.dir, curvesFile), func(w io.Writer) error { return json.NewEncoder(w).Encode(r.curves()) })
-	if r.err == nil {
-		r.err = err
-	}
+	r.err = cmp.Or(r.err, err)
 }
 
 // curves are the content of the curvesFile.

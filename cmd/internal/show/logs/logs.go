@@ -15,6 +15,7 @@ import (
 
 	"github.com/fathom-train/fathom/deploy/local"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/ctxtime"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 
@@ -59,7 +60,6 @@ func File(ctx context.Context, w io.Writer, path string, follow bool) error {
 		return fault.Input(fmt.Errorf("open log: %w", err))
 	}
 	defer f.Close() // read only
-	tick := time.Tick(followEvery)
 	for {
 		if _, err := io.Copy(w, f); err != nil {
 			return fmt.Errorf("read log: %w", err)
@@ -67,9 +67,7 @@ func File(ctx context.Context, w io.Writer, path string, follow bool) error {
 		if !follow {
 			return nil
 		}
-		select {
-		case <-tick:
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, followEvery) {
 			return ctx.Err()
 		}
 	}

@@ -19,7 +19,7 @@ var stageOrder = []string{"load", "pull", "compute", "push"}
 func New(ctx context.Context, dir string, e Endpoints, trainSeconds float64) *report.Profile {
 	all, missing := e.Scrape(ctx)
 	r := &report.Profile{Dir: dir, Missing: missing}
-	r.Stages = stageTimes(all, "worker", trainSeconds, stagesOf("fathom_trainer_stage_seconds"))
+	r.Stages = stageTimes(all, "worker", trainSeconds, trainerStage)
 	total := 0.0
 	for _, s := range r.Stages {
 		total += s.Seconds
@@ -29,42 +29,34 @@ func New(ctx context.Context, dir string, e Endpoints, trainSeconds float64) *re
 			r.Stages[i].Share = r.Stages[i].Seconds / total
 		}
 	}
-	r.Server = stageTimes(all, "ps", trainSeconds, timersOf("fathom_ps_", "fathom_replica_", "fathom_fsm_"))
+	r.Server = stageTimes(all, "ps", trainSeconds, serverTimer)
 	return r
 }
 
 // timer says which stage a series times, and whether it is a count.
 type timer func(series string) (stage string, count, ok bool)
 
-// stagesOf finds the stages of one histogram with the label stage.
-func stagesOf(histogram string) timer {
-	label := regexp.MustCompile(`stage="([^"]*)"`)
-	return func(series string) (string, bool, bool) {
-		name, labels := split(series)
-		m := label.FindStringSubmatch(labels)
-		if m == nil || name != histogram+"_sum" && name != histogram+"_count" {
-			return "", false, false
-		}
-		return m[1], name == histogram+"_count", true
-	}
-}
+var stageSeries = regexp.MustCompile(`^fathom_trainer_stage_seconds_(sum|count)\{.*?stage="([^"]*)"`)
 
-// timersOf finds every histogram of seconds and every counter of seconds whose
-// name begins with one of the prefixes; CPU time is none of them.
-func timersOf(prefixes ...string) timer {
-	return func(series string) (string, bool, bool) {
-		name, labels := split(series)
-		if !slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) }) ||
-			strings.Contains(name, "_cpu_") {
-			return "", false, false
-		}
-		for _, end := range []string{"_seconds_sum", "_seconds_total", "_seconds_count"} {
-			if stage, ok := strings.CutSuffix(name, end); ok {
-				return strings.TrimPrefix(stage, "fathom_") + labels, end == "_seconds_count", true
-			}
-		}
+// trainerStage is the timer of the workers' histogram with the label stage.
+func trainerStage(series string) (stage string, count, ok bool) {
+	m := stageSeries.FindStringSubmatch(series)
+	if m == nil {
 		return "", false, false
 	}
+	return m[2], m[1] == "count", true
+}
+
+// serverSeries matches every histogram of seconds and every counter of seconds of a parameter server.
+var serverSeries = regexp.MustCompile(`^fathom_((?:ps|replica|fsm)(?:_[^{]*)?)_seconds_(sum|total|count)(\{.*)?$`)
+
+// serverTimer is the timer of those but for CPU time.
+func serverTimer(series string) (stage string, count, ok bool) {
+	m := serverSeries.FindStringSubmatch(series)
+	if m == nil || strings.Contains(m[1]+"_", "_cpu_") {
+		return "", false, false
+	}
+	return m[1] + m[3], m[2] == "count", true
 }
 
 // stageTimes sums what t finds over the processes of a role.

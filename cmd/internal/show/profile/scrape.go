@@ -119,11 +119,3 @@ func parseExposition(r io.Reader) (exposition, error) {
 	}
 	return e, lines.Err()
 }
-
-// split takes a series apart into its name and its labels in braces, if any.
-func split(series string) (name, labels string) {
-	if at := strings.IndexByte(series, '{'); at >= 0 {
-		return series[:at], series[at:]
-	}
-	return series, ""
-}

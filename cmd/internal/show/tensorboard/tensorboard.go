@@ -46,41 +46,29 @@ func (w *Writer) Status(s *proto.JobStatus) {
 	if w.err != nil {
 		return
 	}
-	w.err = w.status(s)
-}
-
-func (w *Writer) status(s *proto.JobStatus) error {
 	r := w.runs[s.GetJob()]
 	if r == nil {
-		var err error
-		if r, err = w.open(s.GetJob()); err != nil {
-			return err
+		if r, w.err = w.open(s.GetJob()); w.err != nil {
+			return
 		}
 		w.runs[s.GetJob()] = r
 	}
 	if s.GetStep() != r.step || s.GetStage() != r.stage {
 		r.step, r.stage = s.GetStep(), s.GetStage()
 		if loss := show.Finite(s.GetLoss()); loss > 0 {
-			if err := w.write(r, s.GetStep(), tag(s.GetStage(), "train/loss"), loss); err != nil {
-				return err
-			}
+			w.write(r, s.GetStep(), tag(s.GetStage(), "train/loss"), loss)
 		}
 		if rate := show.Finite(s.GetSamplesPerSecond()); rate > 0 {
-			if err := w.write(r, s.GetStep(), tag(s.GetStage(), "train/samples_per_second"), rate); err != nil {
-				return err
-			}
+			w.write(r, s.GetStep(), tag(s.GetStage(), "train/samples_per_second"), rate)
 		}
 	}
 	for ; r.scores < len(s.GetScores()); r.scores++ {
-		if err := w.score(r, s.GetScores()[r.scores]); err != nil {
-			return err
-		}
+		w.score(r, s.GetScores()[r.scores])
 	}
-	return nil
 }
 
 // score writes all values of a score. Those of a part have the part as their step.
-func (w *Writer) score(r *run, c *proto.Score) error {
+func (w *Writer) score(r *run, c *proto.Score) {
 	values := c.Metrics()
 	if len(c.GetTasks()) == 0 {
 		values["mean_prediction"], values["mean_label"] = c.GetMeanPrediction(), c.GetMeanLabel()
@@ -93,11 +81,8 @@ func (w *Writer) score(r *run, c *proto.Score) error {
 		split, step = "parts", uint64(c.GetPart())
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if err := w.write(r, step, tag(c.GetStage(), split+"/"+name), values[name]); err != nil {
-			return err
-		}
+		w.write(r, step, tag(c.GetStage(), split+"/"+name), values[name])
 	}
-	return nil
 }
 
 // tag puts the stage of a search before the name of a value, so that each has its own diagram.
@@ -137,13 +122,16 @@ func (w *Writer) open(job string) (*run, error) {
 	return &run{file: f}, record(f, protowire.AppendString(protowire.AppendTag(event(now, 0), 3, protowire.BytesType), "brain.Event:2"))
 }
 
-// write appends an event with one value.
-func (w *Writer) write(r *run, step uint64, name string, value float64) error {
+// write appends an event with one value, unless something has failed.
+func (w *Writer) write(r *run, step uint64, name string, value float64) {
+	if w.err != nil {
+		return
+	}
 	// Summary.Value: tag = 1, simple_value = 2. Summary: value = 1. Event: summary = 5.
 	v := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), name)
 	v = protowire.AppendFixed32(protowire.AppendTag(v, 2, protowire.Fixed32Type), math.Float32bits(float32(value)))
 	summary := protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), v)
-	return record(r.file, protowire.AppendBytes(protowire.AppendTag(event(w.now(), step), 5, protowire.BytesType), summary))
+	w.err = record(r.file, protowire.AppendBytes(protowire.AppendTag(event(w.now(), step), 5, protowire.BytesType), summary))
 }
 
 // event begins an Event: wall_time = 1, step = 2, which is left out where it is 0.
