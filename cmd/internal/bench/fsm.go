@@ -34,18 +34,24 @@ type stateBench struct {
 func newStateBench(lanes int) (*stateBench, error) {
 	o := optim.Config{Name: "lamb"}.WithDefaults()
 	init := random.Init{Kind: "normal", Scale: 0.01}
-	body, err := fsm.MarshalSchema(fsm.Schema{Job: "bench", Run: 1, Seed: 1, Lanes: lanes, PreImages: 1,
+	state, err := newState(fsm.Schema{Job: "bench", Run: 1, Seed: 1, Lanes: lanes, PreImages: 1,
 		Tables: []table.Schema{{Name: "rows", Columns: []table.Column{
 			{Name: "linear", Width: 1, Init: init, Optimizer: o},
 			{Name: "embedding", Width: benchWidth, Init: init, Optimizer: o}}}}})
 	if err != nil {
 		return nil, err
 	}
-	s := &stateBench{state: fsm.New(), lanes: lanes, index: 1, grads: smallGradient(fsmLoadRows*fsmWidth, 3), builder: wire.NewPush(wire.PushID{Factor: 1})}
-	if r := s.state.Apply(s.index, wire.AppendConfigure(nil, body)); r.Err != nil {
-		return nil, r.Err
+	return &stateBench{state: state, lanes: lanes, index: 1, grads: smallGradient(fsmLoadRows*fsmWidth, 3), builder: wire.NewPush(wire.PushID{Factor: 1})}, nil
+}
+
+// newState returns a state machine that has applied a schema as its first command.
+func newState(schema fsm.Schema) (*fsm.State, error) {
+	body, err := fsm.MarshalSchema(schema)
+	if err != nil {
+		return nil, err
 	}
-	return s, nil
+	state := fsm.New()
+	return state, state.Apply(1, wire.AppendConfigure(nil, body)).Err
 }
 
 // commands encodes the pushes of one step; lane i pushes keys[i].

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -31,15 +32,15 @@ func newVectors(n int, stream uint64) vectors {
 }
 
 // kernels lists the kernels bound by memory, with the bytes of an element that are
-// read or written, each once, and then the functions bound by arithmetic.
+// read or written, each once, and then the functions bound by arithmetic. A sum goes to w, which no other goroutine has.
 var kernels = []struct {
 	name  string
 	bytes float64 // 0: bound by arithmetic
 	run   func(v *vectors)
 }{
-	{"Dot", 8, func(v *vectors) { sinkOf(v, kernel.Dot(v.x, v.y)) }},
-	{"Sum", 4, func(v *vectors) { sinkOf(v, kernel.Sum(v.x)) }},
-	{"SumSquares", 4, func(v *vectors) { sinkOf(v, kernel.SumSquares(v.x)) }},
+	{"Dot", 8, func(v *vectors) { v.w[0] = kernel.Dot(v.x, v.y) }},
+	{"Sum", 4, func(v *vectors) { v.w[0] = kernel.Sum(v.x) }},
+	{"SumSquares", 4, func(v *vectors) { v.w[0] = kernel.SumSquares(v.x) }},
 	{"Axpy", 12, func(v *vectors) { kernel.Axpy(1e-6, v.x, v.y) }},
 	{"Scale", 8, func(v *vectors) { kernel.Scale(-1, v.x) }},
 	{"Add", 12, func(v *vectors) { kernel.Add(v.y, v.x) }},
@@ -62,9 +63,6 @@ var kernels = []struct {
 // lambFactors are those of LAMB's thousandth step.
 var lambFactors = kernel.Moments{Beta1: 0.9, Rest1: 0.1, Beta2: 0.999, Rest2: 0.001, Correct1: 1, Correct2: 1.582, Epsilon: 1e-6}
 
-// sinkOf keeps a result without a word shared by goroutines.
-func sinkOf(v *vectors, r float32) { v.w[0] = r }
-
 func each(f func(float32) float32) func(*vectors) {
 	return func(v *vectors) {
 		for i, x := range v.x {
@@ -84,7 +82,7 @@ func benchKernels(ctx context.Context, b *bencher) error {
 	for _, threads := range b.Threads {
 		for _, n := range lengths {
 			own := make([]vectors, threads)
-			_ = together(threads, func(i int) error { own[i] = newVectors(n, uint64(i)*16); return nil })
+			parallel.For(threads, threads, func(_, i int) { own[i] = newVectors(n, uint64(i)*16) })
 			for _, k := range kernels {
 				elements := float64(n) * float64(threads)
 				c := benchCase{name: fmt.Sprintf("%s n=%d", k.name, n), threads: threads, each: true, unit: "GB/s", work: k.bytes * elements / 1e9}

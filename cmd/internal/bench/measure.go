@@ -85,7 +85,7 @@ func (r repeat) worked(threads int) float64 {
 	if r.cpu <= 0 { // too short, or not known on this system
 		return r.wall
 	}
-	return math.Min(r.wall, r.cpu/float64(threads))
+	return min(r.wall, r.cpu/float64(threads))
 }
 
 // clock is a moment of a measurement.
@@ -149,15 +149,16 @@ func (b *bencher) repeats(ctx context.Context, c benchCase, round func(thread, r
 			}
 		}
 		start := readClock()
-		err := together(goroutines, func(thread int) error {
+		errs := make([]error, goroutines)
+		parallel.For(goroutines, goroutines, func(_, thread int) {
 			for i := range rounds {
 				if err := round(thread, i); err != nil {
-					return err
+					errs[thread] = err
+					return
 				}
 			}
-			return nil
 		})
-		return start.since(float64(rounds)), err
+		return start.since(float64(rounds)), errors.Join(errs...)
 	}
 	rounds := 1
 	for tries := 0; ; tries++ {
@@ -184,8 +185,8 @@ func (b *bencher) repeats(ctx context.Context, c benchCase, round func(thread, r
 // roundsFor returns how many rounds fill a repeat, when so many took some
 // seconds. It grows tenfold at most, as short times are not known well.
 func roundsFor(repTime time.Duration, took float64, rounds int) int {
-	n := repTime.Seconds() / math.Max(took, 1e-9) * float64(rounds)
-	return int(math.Ceil(math.Min(math.Max(n, 1), 10*float64(rounds))))
+	n := repTime.Seconds() / max(took, 1e-9) * float64(rounds)
+	return int(math.Ceil(min(max(n, 1), 10*float64(rounds))))
 }
 
 // report turns repeats into a measurement and shows it.
@@ -251,7 +252,6 @@ func (b *bencher) endTable() error {
 		rows = append(rows, []string{m.Case, strconv.Itoa(m.Threads), m.Unit, short(m.Median), short(m.Min), short(m.Max),
 			short(m.PerCPU), others, strings.Join(extra, ", ")})
 	}
-	b.table = nil
 	_, err := fmt.Fprint(b.Out, strings.Join(show.Columns("lrlrrrrrl", rows), "\n"), "\n\n")
 	return err
 }
@@ -276,13 +276,6 @@ func short(v float64) string {
 		return fmt.Sprintf("%.1f", v)
 	}
 	return fmt.Sprintf("%.2f", v)
-}
-
-// together runs f(0) to f(n-1) at the same time.
-func together(n int, f func(i int) error) error {
-	errs := make([]error, n)
-	parallel.For(n, n, func(_, i int) { errs[i] = f(i) })
-	return errors.Join(errs...)
 }
 
 // machineBusySeconds returns how long all processors together have worked since

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
@@ -100,9 +101,8 @@ func (o *ServeOptions) load(ctx context.Context, lines []line, d time.Duration, 
 	sum := &latencies{}
 	for _, l := range all {
 		sum.ms = append(sum.ms, l.ms...)
-		if sum.failed += l.failed; sum.err == nil {
-			sum.err = l.err
-		}
+		sum.failed += l.failed
+		sum.err = cmp.Or(sum.err, l.err)
 	}
 	slices.Sort(sum.ms)
 	return sum, ctx.Err()

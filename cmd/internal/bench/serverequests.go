@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"iter"
 	"math/rand/v2"
-	"strconv"
 
 	pb "google.golang.org/protobuf/proto"
 
@@ -130,17 +129,7 @@ func (o *ServeOptions) records(ctx context.Context) (*serveRecords, error) {
 	return r, nil
 }
 
-// value is that of a column in record i of request n, and a number of the same meaning where there
-// are no files.
-func (r *serveRecords) value(rng *rand.Rand, n, i, column, candidates int) (string, int64) {
-	if len(r.rows) == 0 {
-		x := rng.Int64N(r.known)
-		return strconv.FormatInt(x, 10), x
-	}
-	return r.rows[(n*candidates+i)%len(r.rows)][column], 0
-}
-
-// each calls f for every value of request n, column by column.
+// each calls f for every value of request n, column by column. That is a text of the files, or a number where there are none.
 func (o *ServeOptions) each(r *serveRecords, n int, f func(column, record int, text string, number int64)) {
 	rng := rand.New(rand.NewPCG(uint64(n), 2))
 	for c := range r.columns {
@@ -149,8 +138,11 @@ func (o *ServeOptions) each(r *serveRecords, n int, f func(column, record int, t
 			of = 1
 		}
 		for i := range of {
-			text, number := r.value(rng, n, i, c, o.Candidates)
-			f(c, i, text, number)
+			if len(r.rows) == 0 {
+				f(c, i, "", rng.Int64N(r.known))
+			} else {
+				f(c, i, r.rows[(n*o.Candidates+i)%len(r.rows)][c], 0)
+			}
 		}
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/table"
-	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
@@ -181,15 +180,11 @@ func localShards(j *job.Job, shards int) (*client.Client, []*fsm.State, error) {
 				route.Dense = append(route.Dense, d.ID)
 			}
 		}
-		body, err := fsm.MarshalSchema(schema)
+		state, err := newState(schema)
 		if err != nil {
 			return nil, states, err
 		}
-		state := fsm.New()
 		states, routes = append(states, state), append(routes, route)
-		if r := state.Apply(1, wire.AppendConfigure(nil, body)); r.Err != nil {
-			return nil, states, r.Err
-		}
 	}
 	return client.NewLocal(benchRun, routes, states), states, nil
 }

@@ -13,7 +13,6 @@ import (
 // codecBench is one direction of the wire codec.
 type codecBench struct {
 	name  string
-	rows  int
 	bytes int // of the message
 	run   func() error
 }
@@ -24,7 +23,7 @@ type codecBench struct {
 func benchWire(ctx context.Context, b *bencher) error {
 	keys := keyBatches(1, lookupKeys, 1<<40)[0]
 	for _, codec := range append(pushCodec(keys), pullCodec(keys)...) {
-		c := benchCase{name: fmt.Sprintf("%s rows=%d width=%d", codec.name, codec.rows, fsmWidth), threads: 1,
+		c := benchCase{name: fmt.Sprintf("%s rows=%d width=%d", codec.name, len(keys), fsmWidth), threads: 1,
 			extra: map[string]float64{"message_bytes": float64(codec.bytes)}}
 		all, err := b.repeats(ctx, c, func(int, int) error { return codec.run() })
 		if err != nil {
@@ -32,7 +31,7 @@ func benchWire(ctx context.Context, b *bencher) error {
 		}
 		bytes, rows := c, c
 		bytes.unit, bytes.work = "GB/s", float64(codec.bytes)/1e9
-		rows.unit, rows.work = "rows/s", float64(codec.rows)
+		rows.unit, rows.work = "rows/s", float64(len(keys))
 		if err := errors.Join(b.report(bytes, all), b.report(rows, all)); err != nil {
 			return err
 		}
@@ -67,7 +66,7 @@ func pushCodec(keys []shard.Key) []codecBench {
 		}
 		return nil
 	}
-	return []codecBench{{"encode push", len(keys), len(body), encode}, {"parse push", len(keys), len(body), parse}}
+	return []codecBench{{"encode push", len(body), encode}, {"parse push", len(body), parse}}
 }
 
 func pullCodec(keys []shard.Key) []codecBench {
@@ -85,9 +84,9 @@ func pullCodec(keys []shard.Key) []codecBench {
 	}
 	_ = encodeReply() // so that there is one to parse; it cannot fail
 	return []codecBench{
-		{"encode pull request", len(keys), len(body), func() error { body = request.Append(body[:0]); return nil }},
-		{"parse pull request", len(keys), len(body), func() error { return wire.ParsePullRequest(body, &parsed) }},
-		{"encode pull reply", len(keys), len(reply), encodeReply},
-		{"parse pull reply", len(keys), len(reply), func() error { _, _, err := wire.ParsePullReply(reply); return err }},
+		{"encode pull request", len(body), func() error { body = request.Append(body[:0]); return nil }},
+		{"parse pull request", len(body), func() error { return wire.ParsePullRequest(body, &parsed) }},
+		{"encode pull reply", len(reply), encodeReply},
+		{"parse pull reply", len(reply), func() error { _, _, err := wire.ParsePullReply(reply); return err }},
 	}
 }
