@@ -7,7 +7,6 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
-	"github.com/apache/arrow/go/v17/arrow/memory"
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -19,14 +18,13 @@ const groupRows, groupBytes = 1 << 20, 64 << 20
 
 // columnar writes predictions as a Parquet or Arrow file: the kept columns, the predictions, and perhaps the labels.
 type columnar struct {
-	file  dataset.RecordWriter
-	group *array.RecordBuilder
+	batches
 	head  *model.Head
 	kept  *dataset.Copier // nil without such columns
 	bytes int
 }
 
-func newColumnar(to io.Writer, format string, names []string, numbers int, copier *dataset.Copier, head *model.Head) (_ *columnar, err error) {
+func newColumnar(to io.Writer, format string, names []string, numbers int, copier *dataset.Copier, head *model.Head) (*columnar, error) {
 	var fields, kept []arrow.Field
 	if copier != nil {
 		kept = copier.Fields
@@ -48,14 +46,12 @@ func newColumnar(to io.Writer, format string, names []string, numbers int, copie
 		}
 		fields = append(fields, f)
 	}
-	schema := arrow.NewSchema(fields, nil)
-	t := &columnar{head: head, kept: copier, group: array.NewRecordBuilder(memory.DefaultAllocator, schema)}
-	t.file, err = newRecordWriter(to, format, schema)
-	return t, err
+	b, err := newBatches(to, format, fields)
+	return &columnar{batches: b, head: head, kept: copier}, err
 }
 
 func (t *columnar) add(predictions, labels []float32) error {
-	columns := t.group.Fields()
+	columns := t.Fields()
 	if t.kept != nil {
 		n := len(t.kept.Fields)
 		size, err := t.kept.Next(columns[:n]...)
@@ -86,21 +82,6 @@ func (t *columnar) add(predictions, labels []float32) error {
 	if columns[0].Len() < groupRows && t.bytes < groupBytes {
 		return nil
 	}
+	t.bytes = 0
 	return t.flush()
-}
-
-func (t *columnar) flush() error {
-	rec := t.group.NewRecord()
-	defer rec.Release()
-	if t.bytes = 0; rec.NumRows() == 0 {
-		return nil
-	}
-	return t.file.Write(rec)
-}
-
-func (t *columnar) close() error {
-	if err := t.flush(); err != nil {
-		return err
-	}
-	return t.file.Close()
 }

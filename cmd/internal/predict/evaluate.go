@@ -60,22 +60,21 @@ func CheckEvaluable(models *trained.Models) error {
 
 // Answer scores all records and measures the predictions.
 func (p *Predictions) Answer(ctx context.Context, q *Question) (_ *report.Evaluation, err error) {
-	records, _ := p.data.Split(p.split)
-	if err := p.check(q, records); err != nil {
+	if err := p.check(q); err != nil {
 		return nil, fault.Input(err)
 	}
-	details, err := p.survey(ctx, q, records)
+	details, err := p.survey(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	p.evaluation.Detail(details)
 	defer func() { err = errors.Join(err, p.evaluation.Close()) }()
 	p.met.Reset()
-	next, stop := iter.Pull2(records.Texts(ctx))
+	next, stop := iter.Pull2(p.records.Texts(ctx))
 	defer stop()
-	p.asking = &asking{Question: q, records: records, texts: next, source: p.source}
+	p.asking = &asking{Question: q, records: p.records, texts: next, source: p.source}
 	if q.FeedbackDelay != nil {
-		if p.asking.corrected, err = p.replay(ctx, q, records); err != nil {
+		if p.asking.corrected, err = p.replay(ctx, q); err != nil {
 			return nil, err
 		}
 	}
@@ -109,7 +108,7 @@ func (p *Predictions) Answer(ctx context.Context, q *Question) (_ *report.Evalua
 }
 
 // check refuses a question that the data or the other model cannot answer.
-func (p *Predictions) check(q *Question, records *dataset.Split) error {
+func (p *Predictions) check(q *Question) error {
 	if !p.labelled {
 		return fmt.Errorf("the records have no labels, which all metrics need: add the column %s", strings.Join(p.source.LabelColumns(), " or "))
 	}
@@ -125,8 +124,8 @@ func (p *Predictions) check(q *Question, records *dataset.Split) error {
 	if !sameTypes || !renamed && !slices.Equal(own.Columns(), other.Columns()) {
 		return fmt.Errorf("--against: the two models must have the same tasks, and they predict %s and %s", described(own), described(other))
 	}
-	if theirs, _ := q.Other.data.Split(q.Other.split); theirs.Rows() != records.Rows() {
-		return fmt.Errorf("--against: the two models read %d and %d records: %s", records.Rows(), theirs.Rows(), sameRecords(p.source, q.Other.source))
+	if theirs := q.Other.records; theirs.Rows() != p.records.Rows() {
+		return fmt.Errorf("--against: the two models read %d and %d records: %s", p.records.Rows(), theirs.Rows(), sameRecords(p.source, q.Other.source))
 	}
 	return nil
 }
@@ -152,7 +151,7 @@ func described(h *model.Head) string {
 }
 
 // survey finds the values of the columns and the fields with new ids.
-func (p *Predictions) survey(ctx context.Context, q *Question, records *dataset.Split) (*explain.Details, error) {
+func (p *Predictions) survey(ctx context.Context, q *Question) (*explain.Details, error) {
 	d := &explain.Details{Thresholds: q.Thresholds, Against: q.Name}
 	if len(q.Scores) > 0 {
 		d.Against = "column " + strings.Join(q.Scores, ", ")
@@ -162,8 +161,8 @@ func (p *Predictions) survey(ctx context.Context, q *Question, records *dataset.
 	}
 	const pieces, pieceRows = 16, 1024
 	var b dataset.Batch
-	for lo := int64(0); lo < records.Rows(); lo += max(pieceRows, records.Rows()/pieces) {
-		if err := records.Read(ctx, &b, lo, min(lo+pieceRows, records.Rows())); err != nil {
+	for lo := int64(0); lo < p.records.Rows(); lo += max(pieceRows, p.records.Rows()/pieces) {
+		if err := p.records.Read(ctx, &b, lo, min(lo+pieceRows, p.records.Rows())); err != nil {
 			return nil, err
 		}
 		if err := p.met.Add(&b); err != nil {
@@ -182,7 +181,7 @@ func (p *Predictions) survey(ctx context.Context, q *Question, records *dataset.
 	for _, column := range q.By {
 		d.By = append(d.By, explain.NewDivision(column, p.source))
 	}
-	for row, err := range records.Texts(ctx) {
+	for row, err := range p.records.Texts(ctx) {
 		if err != nil {
 			return nil, err
 		}
@@ -216,8 +215,7 @@ func (a *asking) readTexts(ctx context.Context, c *piece) error {
 
 // scoreOther adds the other model's predictions to a piece. Equal labels show that it has read the same records.
 func (a *asking) scoreOther(ctx context.Context, scorer *network.Scorer, c *piece) error {
-	records, _ := a.Other.data.Split(a.Other.split)
-	if err := scorer.ScoreRows(ctx, records, c.rows, &c.theirs); err != nil {
+	if err := scorer.ScoreRows(ctx, a.Other.records, c.rows, &c.theirs); err != nil {
 		return err
 	}
 	if !slices.EqualFunc(c.Truth(0, c.N), c.theirs.Truth(0, c.theirs.N), func(x, y float32) bool { return cmp.Compare(x, y) == 0 }) {

@@ -21,8 +21,7 @@ type explaining struct {
 
 // prepareExplanations reads the background.
 func (p *Predictions) prepareExplanations(ctx context.Context) (err error) {
-	records, _ := p.data.Split(p.split)
-	background, err := records.Raw(ctx, 0, 0, 1)
+	background, err := p.records.Raw(ctx, 0, 0, 1)
 	if err != nil {
 		return err
 	}

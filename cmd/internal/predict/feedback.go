@@ -25,14 +25,14 @@ func FeedbackTime(j *job.Job) (string, error) {
 }
 
 // replay returns the scores that a server gives the records, if each label comes back after the question's delay.
-func (p *Predictions) replay(ctx context.Context, q *Question, records *dataset.Split) ([]float32, error) {
+func (p *Predictions) replay(ctx context.Context, q *Question) ([]float32, error) {
 	member := p.models.Members[0]
 	learner := correction.NewLearner(correction.FieldsOf(p.source, member.Manifest.Fields), intake.Defaults.Max)
 	width := learner.Width()
 	var all []*correction.Label
 	var piece network.Scored
-	for lo := int64(0); lo < records.Rows(); lo += probe.PieceRows {
-		if err := p.scorer.ScoreRows(ctx, records, network.Range{Lo: lo, Hi: min(lo+probe.PieceRows, records.Rows())}, &piece); err != nil {
+	for lo := int64(0); lo < p.records.Rows(); lo += probe.PieceRows {
+		if err := p.scorer.ScoreRows(ctx, p.records, network.Range{Lo: lo, Hi: min(lo+probe.PieceRows, p.records.Rows())}, &piece); err != nil {
 			return nil, err
 		}
 		keys := learner.Keys(make([]shard.Key, 0, width*piece.N), &piece.Batch)
@@ -44,13 +44,13 @@ func (p *Predictions) replay(ctx context.Context, q *Question, records *dataset.
 		}
 	}
 	var n int64
-	for row, err := range records.Texts(ctx) {
-		if err != nil || n == records.Rows() {
+	for row, err := range p.records.Texts(ctx) {
+		if err != nil || n == p.records.Rows() {
 			return nil, cmp.Or(err, dataset.ErrChanged)
 		}
 		text := row[len(row)-1]
 		if all[n].At = request.Time([]byte(text), p.source.DateOrder); all[n].At == 0 {
-			where, err := records.LocateRow(ctx, n)
+			where, err := p.records.LocateRow(ctx, n)
 			const problem = "%s: column %q has %.40q, but --feedback-delay needs a date or a Unix time for every record"
 			return nil, cmp.Or(err, fault.Input(fmt.Errorf(problem, where, p.source.Shown[len(row)-1], text)))
 		}

@@ -14,12 +14,12 @@ import (
 const checkedRuns, checkedRun = 8, 256
 
 // checkNumbers notes the columns that are missing more often than in training, or whose numbers have other sizes.
-func (p *Predictions) checkNumbers(ctx context.Context, records *dataset.Split) error {
+func (p *Predictions) checkNumbers(ctx context.Context) error {
 	checks := dataset.ScoringChecks(p.source, p.models.Members[0].Manifest.MissingShares())
 	if len(checks) == 0 || p.metricsOnly {
 		return nil
 	}
-	sample, err := records.RawSample(ctx, checkedRuns, checkedRun)
+	sample, err := p.records.RawSample(ctx, checkedRuns, checkedRun)
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/csv"
 	"encoding/json"
 	"slices"
@@ -12,9 +11,6 @@ import (
 	"sync"
 
 	"github.com/apache/arrow/go/v17/arrow"
-
-	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // output is what a thread has prepared of a piece of records, until it is their turn to be written.
@@ -65,13 +61,7 @@ type vectorFile struct {
 	// id names the first column.
 	format, id string
 	formulas   Formulas
-	table      vectorWriter // nil for text
-}
-
-// vectorWriter writes an id with its vector.
-type vectorWriter interface {
-	Add(id string, vector []float32) error
-	Close() error
+	table      *vectorTable // nil for text
 }
 
 // begin writes what comes before the vectors.
@@ -141,32 +131,4 @@ func (w *vectorFile) close() (err error) {
 		err = w.table.Close()
 	}
 	return cmp.Or(err, w.to.Flush())
-}
-
-// keptVectors is an Arrow or Parquet file with a vector for every record. It takes the ids from the data, so that they keep their type.
-type keptVectors struct {
-	file *vectorTable
-	ids  *dataset.Copier
-}
-
-func newKeptVectors(ctx context.Context, to *bufio.Writer, format string, d job.Data, id string, width int) (w keptVectors, err error) {
-	if w.ids, err = dataset.NewCopier(ctx, d, []string{id}); err != nil {
-		return w, err
-	}
-	if w.file, err = newVectorTable(to, format, w.ids.Fields[0], width); err != nil {
-		w.ids.Close()
-	}
-	return w, err
-}
-
-func (w keptVectors) Add(_ string, vector []float32) error {
-	if _, err := w.ids.Next(w.file.ids()); err != nil {
-		return err
-	}
-	return w.file.addVector(vector)
-}
-
-func (w keptVectors) Close() error {
-	w.ids.Close()
-	return w.file.Close()
 }

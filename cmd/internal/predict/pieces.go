@@ -42,7 +42,6 @@ func (c *piece) scored() explain.Scored {
 // order of the records follows in stages.
 type scoring struct {
 	*Predictions
-	records    *dataset.Split
 	first, end int64
 	// own are the scorers of the model, and others those of the one that is compared.
 	own, others network.Team
@@ -53,12 +52,11 @@ type scoring struct {
 
 // score goes over the split, or its part.
 func (p *Predictions) score(ctx context.Context) (err error) {
-	records, _ := p.data.Split(p.split) // OpenScoring has opened it
-	if err := p.checkNumbers(ctx, records); err != nil {
+	if err := p.checkNumbers(ctx); err != nil {
 		return err
 	}
-	s := &scoring{Predictions: p, records: records, own: p.scorer.Team(), block: &eval.Accumulator{}}
-	s.first, s.end = p.Part.Range(records.Rows())
+	s := &scoring{Predictions: p, own: p.scorer.Team(), block: &eval.Accumulator{}}
+	s.first, s.end = p.Part.Range(p.records.Rows())
 	s.blocks = &eval.Collector{Memory: scoresMemory, Create: func() (eval.Scratch, error) { return newfile.Scratch("") }, Warn: func(err error) {
 		p.Log.Warn("scores are kept in memory, because their temporary file cannot be written", "error", err)
 	}}
@@ -119,7 +117,7 @@ func (s *scoring) read(ctx context.Context, i int, c *piece) (err error) {
 		return s.asking.readTexts(ctx, c)
 	}
 	c.kept = c.kept[:0]
-	for row := c.rows.Lo; row < c.rows.Hi && s.keepsTexts(); row++ {
+	for row := c.rows.Lo; row < c.rows.Hi && len(s.Keep) > 0 && s.copier == nil; row++ {
 		values, err := s.nextKept()
 		if err != nil {
 			return err
@@ -264,9 +262,6 @@ func (s *scoring) rankRows(ctx context.Context, lo, hi int64) (*eval.Accumulator
 	}
 	return acc, nil
 }
-
-// keepsTexts reports whether there are columns to keep in output that is text.
-func (p *Predictions) keepsTexts() bool { return len(p.Keep) > 0 && p.copier == nil }
 
 // nextKept returns the columns to keep of the next record, for output as text.
 func (p *Predictions) nextKept() ([]string, error) {

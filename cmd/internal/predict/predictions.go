@@ -58,12 +58,13 @@ type Options struct {
 // Predictions scores the records of a split with a model, and computes their metrics.
 type Predictions struct {
 	Options
-	models *trained.Models
-	head   *model.Head
-	source job.Data
-	split  string
-	data   *dataset.Set
-	scorer *network.Scorer
+	models  *trained.Models
+	head    *model.Head
+	source  job.Data
+	split   string
+	data    *dataset.Set
+	records *dataset.Split
+	scorer  *network.Scorer
 
 	to *bufio.Writer
 	// labelled says that records have labels; kept returns the values of the columns
@@ -102,6 +103,7 @@ func New(ctx context.Context, models *trained.Models, d job.Data, split string, 
 		return nil, err
 	}
 	p := &Predictions{Options: o, models: models, head: models.Members[0].Job.Head(), source: d, split: split, data: data, labelled: data.Labelled(), misfits: notices}
+	p.records, _ = data.Split(split) // OpenScoring has opened it
 	if p.Before = nil; o.Before != nil && o.Before.models == models {
 		p.scorer = o.Before.scorer
 	} else if p.scorer, err = models.Scorer(); err != nil {
@@ -182,7 +184,7 @@ func (p *Predictions) Write(ctx context.Context, to *bufio.Writer) (err error) {
 		return err
 	}
 	if p.table != nil {
-		if err := p.table.close(); err != nil {
+		if err := p.table.Close(); err != nil {
 			return err
 		}
 	}

@@ -118,7 +118,7 @@ func (r *Retrieval) rank(ctx context.Context, rows [][]string, i int, u *engine.
 		}
 		return err
 	})
-	if bad := new(request.RecordError); errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*request.RecordError](err); ok {
 		bad.Record = i
 	}
 	return hits, err

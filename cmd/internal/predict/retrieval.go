@@ -98,12 +98,8 @@ func (r *Retrieval) each(ctx context.Context, columns []string, work func(contex
 	}
 	m := parallel.Ordered[retrieved]{Threads: threads(), Read: read, Stages: []func(int, *retrieved) error{count}}
 	m.Work = func(ctx context.Context, _, _ int, c *retrieved) error { return work(ctx, c) }
-	return r.located(m.Run(ctx))
-}
-
-// located numbers the record of an error from the beginning of the files.
-func (r *Retrieval) located(err error) error {
-	if bad := new(request.RecordError); errors.As(err, &bad) {
+	err := m.Run(ctx)
+	if bad, ok := errors.AsType[*request.RecordError](err); ok { // it has counted from the beginning of its piece
 		return fault.Input(fmt.Errorf("record %d of the data: %s", r.Records+int64(bad.Record)+1, bad.Msg))
 	}
 	return err
@@ -161,11 +157,16 @@ func (r *Retrieval) WriteVectors(ctx context.Context, to *bufio.Writer, item boo
 	}
 	w := &vectorFile{to: to, format: r.Format, id: append(r.Keep, recordColumn)[0], formulas: r.Formulas}
 	if typed {
-		w.table, err = newKeptVectors(ctx, to, r.Format, r.Data, r.Keep[0], width)
-	} else {
-		err = w.begin(width)
-	}
-	if err != nil {
+		ids, err := dataset.NewCopier(ctx, r.Data, r.Keep[:1])
+		if err != nil {
+			return err
+		}
+		defer ids.Close()
+		if w.table, err = newVectorTable(to, r.Format, ids.Fields[0], width); err != nil {
+			return err
+		}
+		w.table.kept = ids
+	} else if err := w.begin(width); err != nil {
 		return err
 	}
 	err = r.each(ctx, columns, func(ctx context.Context, c *retrieved) error {

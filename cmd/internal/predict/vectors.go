@@ -47,6 +47,8 @@ type Vectors struct {
 
 	// Known counts the values that were written, and Unknown the records whose value has no row.
 	Known, Unknown int64
+	// Gone counts the values that WriteGone has written.
+	Gone int64
 
 	// distinctMax bounds the distinct values that the model knows, and atOnce how many of them are remembered.
 	distinctMax, atOnce int64
@@ -195,14 +197,14 @@ func (v *Vectors) writeRare(ctx context.Context, w *vectorFile) error {
 }
 
 // WriteGone writes, as CSV, the values that an earlier model knows and this one does not, once each:
-// their rows have left. It returns their number.
-func (v *Vectors) WriteGone(ctx context.Context, to *bufio.Writer, before *Vectors) (gone int, err error) {
+// their rows have left.
+func (v *Vectors) WriteGone(ctx context.Context, to *bufio.Writer, before *Vectors) error {
 	w := csv.NewWriter(to)
 	if err := w.Write([]string{v.Formulas.cell(v.field)}); err != nil {
-		return 0, err
+		return err
 	}
 	v.distinctMax = before.distinctMax
-	err = v.distinct(ctx, func(ctx context.Context, c *embedded, choose func(int) bool) error {
+	err := v.distinct(ctx, func(ctx context.Context, c *embedded, choose func(int) bool) error {
 		_, had, err := before.gather(ctx, &c.Batch)
 		if err != nil {
 			return err
@@ -215,11 +217,11 @@ func (v *Vectors) WriteGone(ctx context.Context, to *bufio.Writer, before *Vecto
 		}
 		return err
 	}, func(c *embedded, i int) error {
-		gone++
+		v.Gone++
 		return w.Write([]string{v.Formulas.cell(c.chosen[i])})
 	})
 	w.Flush()
-	return gone, errors.Join(err, w.Error(), to.Flush())
+	return errors.Join(err, w.Error(), to.Flush())
 }
 
 // distinct calls take once for each distinct value that work chooses, with its place among the chosen ones of its piece. choose

@@ -154,8 +154,8 @@ spec:
 		defer open[i].Close() // read only
 	}
 	var out bytes.Buffer
-	if n, err := open[1].WriteGone(t.Context(), bufio.NewWriter(&out), open[0]); err != nil || n != 1 || out.String() != "page\np2\n" {
-		t.Errorf("%d values have left, error %v:\n%s", n, err, &out)
+	if err := open[1].WriteGone(t.Context(), bufio.NewWriter(&out), open[0]); err != nil || open[1].Gone != 1 || out.String() != "page\np2\n" {
+		t.Errorf("%d values have left, error %v:\n%s", open[1].Gone, err, &out)
 	}
 	if _, err := NewVectors(t.Context(), model, of, d, "city", log); err == nil {
 		t.Error("a field that the model does not have")

@@ -11,68 +11,74 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// vectorTable writes an Arrow or Parquet file with a column of ids, and one of lists of float32 that are all as long.
+// batches writes an Arrow or Parquet file, one record batch after the other.
+type batches struct {
+	*array.RecordBuilder
+	file dataset.RecordWriter
+}
+
+// newBatches begins a file in the format arrow or parquet. plain is as for dataset.NewParquetFile.
+func newBatches(to io.Writer, format string, fields []arrow.Field, plain ...string) (b batches, err error) {
+	schema := arrow.NewSchema(fields, nil)
+	b.RecordBuilder = array.NewRecordBuilder(memory.DefaultAllocator, schema)
+	if format == "parquet" {
+		b.file = dataset.NewParquetFile(to, schema, plain...)
+	} else {
+		b.file, err = artifact.NewArrowFile(to, schema)
+	}
+	return b, err
+}
+
+// flush ends a batch, unless it is empty.
+func (b batches) flush() error {
+	rec := b.NewRecord()
+	defer rec.Release()
+	if rec.NumRows() == 0 {
+		return nil
+	}
+	return b.file.Write(rec)
+}
+
+// Close writes the last batch, and ends the file.
+func (b batches) Close() error {
+	if err := b.flush(); err != nil {
+		return err
+	}
+	return b.file.Close()
+}
+
+// vectorTable has a column of ids, and one of lists of float32 that are all as long.
 type vectorTable struct {
-	to    dataset.RecordWriter
-	build *array.RecordBuilder
-	rows  int
+	batches
+	// kept, unless it is nil, takes the ids from the data, so that they keep their type.
+	kept *dataset.Copier
 }
 
 // vectorsAtOnce is how many rows a record batch has, all but the last.
 const vectorsAtOnce = 16384
 
-// newVectorTable begins a file; id is its first column. Unless that has strings, append each id to ids, and then call addVector.
-func newVectorTable(to io.Writer, format string, id arrow.Field, width int) (t *vectorTable, err error) {
+// newVectorTable begins a file; id is its first column. Unless that has strings, set kept.
+func newVectorTable(to io.Writer, format string, id arrow.Field, width int) (*vectorTable, error) {
 	vector := arrow.Field{Name: "vector", Type: arrow.FixedSizeListOfNonNullable(int32(width), arrow.PrimitiveTypes.Float32)}
 	if format == "parquet" { // which has no lists of a fixed size
 		vector.Type = arrow.ListOfNonNullable(arrow.PrimitiveTypes.Float32)
 	}
-	schema := arrow.NewSchema([]arrow.Field{id, vector}, nil)
-	t = &vectorTable{build: array.NewRecordBuilder(memory.DefaultAllocator, schema)}
-	t.to, err = newRecordWriter(to, format, schema, vector.Name)
-	return t, err
+	b, err := newBatches(to, format, []arrow.Field{id, vector}, vector.Name)
+	return &vectorTable{batches: b}, err
 }
 
-// newRecordWriter begins a file in the format arrow or parquet. plain is as for dataset.NewParquetFile.
-func newRecordWriter(to io.Writer, format string, schema *arrow.Schema, plain ...string) (dataset.RecordWriter, error) {
-	if format == "parquet" {
-		return dataset.NewParquetFile(to, schema, plain...), nil
-	}
-	return artifact.NewArrowFile(to, schema)
-}
-
-// Add implements vectorWriter.
+// Add writes an id with its vector.
 func (t *vectorTable) Add(id string, vector []float32) error {
-	t.ids().(*array.StringBuilder).Append(id)
-	return t.addVector(vector)
-}
-
-func (t *vectorTable) ids() array.Builder { return t.build.Field(0) }
-
-// addVector writes the vector of the last id.
-func (t *vectorTable) addVector(vector []float32) error {
-	lists := t.build.Field(1).(array.ListLikeBuilder)
+	if t.kept == nil {
+		t.Field(0).(*array.StringBuilder).Append(id)
+	} else if _, err := t.kept.Next(t.Field(0)); err != nil {
+		return err
+	}
+	lists := t.Field(1).(array.ListLikeBuilder)
 	lists.Append(true)
 	lists.ValueBuilder().(*array.Float32Builder).AppendValues(vector, nil)
-	if t.rows++; t.rows%vectorsAtOnce == 0 {
-		return t.flush()
+	if lists.Len() < vectorsAtOnce {
+		return nil
 	}
-	return nil
-}
-
-func (t *vectorTable) flush() error {
-	rec := t.build.NewRecord()
-	defer rec.Release()
-	return t.to.Write(rec)
-}
-
-// Close implements vectorWriter.
-func (t *vectorTable) Close() error {
-	defer t.build.Release()
-	if t.rows%vectorsAtOnce != 0 {
-		if err := t.flush(); err != nil {
-			return err
-		}
-	}
-	return t.to.Close()
+	return t.flush()
 }

@@ -3,8 +3,6 @@ package models
 import (
 	"cmp"
 	"context"
-	"errors"
-	"os"
 	"path/filepath"
 
 	"github.com/fathom-train/fathom/cmd/internal/predict"
@@ -12,16 +10,10 @@ import (
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
-// completer gives the records of fathom predict the histories and the items' columns that the model of an event log has for their ids.
-type completer struct {
-	model string
-	// dirs are its temporary folders.
-	dirs []string
-}
-
-// complete implements predict.Options.Complete.
-func (c *completer) complete(ctx context.Context, d job.Data) (_ job.Data, warning string, err error) {
-	m, release, err := openKept(ctx, engine.Open, c.model)
+// complete implements predict.Options.Complete. It gives records the histories and the items' columns that the model of an event log
+// has for their ids.
+func complete(ctx context.Context, model string, d job.Data, copies *tempDirs) (_ job.Data, warning string, err error) {
+	m, release, err := openKept(ctx, engine.Open, model)
 	if err != nil {
 		return d, "", err
 	}
@@ -29,21 +21,13 @@ func (c *completer) complete(ctx context.Context, d job.Data) (_ job.Data, warni
 	if err := useOwnCatalog(ctx, m); err != nil {
 		return d, "", err
 	}
-	dir, err := os.MkdirTemp("", "fathom-")
+	dir, err := copies.add()
 	if err != nil {
 		return d, "", err
 	}
-	c.dirs = append(c.dirs, dir)
 	r := &predict.Retrieval{Model: m, Data: d}
 	d, err = r.Complete(ctx, filepath.Join(dir, "records.parquet"))
 	return d, r.Unfilled.Warning(m), err
-}
-
-func (c *completer) close() (err error) {
-	for _, dir := range c.dirs {
-		err = errors.Join(err, os.RemoveAll(dir))
-	}
-	return err
 }
 
 // useOwnCatalog gives the model of an event log its own items again, which an earlier command may have replaced.

@@ -71,10 +71,7 @@ averaging their weights gives a better model. --average writes that model.`,
 	return cmd
 }
 
-// diagnosis is a result that can be printed as text or as JSON.
-type diagnosis interface{ Write(w io.Writer) }
-
-func tellDiagnosis(a *app.App, d diagnosis, o app.Output) error {
+func tellDiagnosis(a *app.App, d interface{ Write(io.Writer) }, o app.Output) error {
 	if o == app.OutputJSON {
 		return app.WriteJSON(a.Out, d)
 	}

@@ -50,7 +50,7 @@ preserves dot products and distances. Align every field that is used in the same
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.files = append(f.files, args...)
 			if since == "" {
-				if err := f.formatByName(cmd, "csv", "json", "parquet", "arrow"); err != nil {
+				if err := f.formatByName(cmd, predictFormats...); err != nil {
 					return err
 				}
 			}
@@ -114,32 +114,22 @@ func runEmbed(ctx context.Context, a *app.App, f *predictFlags, field, tower, si
 			return err
 		}
 	}
-	var before *predict.Vectors
-	if since != "" {
-		old, done, err := openVectors(ctx, a, f, since, field)
-		if err != nil {
+	if since == "" {
+		if err := writeOut(ctx, a, f.out, func(to *bufio.Writer) error { return v.Write(ctx, to, f.format) }); err != nil {
 			return err
 		}
-		defer done() // read only
-		before = old
+		fmt.Fprintf(a.Err, "%s: vectors %s, records with a value that is unknown to the model %s\n", field, show.Grouped(v.Known), show.Grouped(v.Unknown))
+		return nil
 	}
-	to, written, err := destination(ctx, a, f.out)
+	before, closeBefore, err := openVectors(ctx, a, f, since, field)
 	if err != nil {
 		return err
 	}
-	if before != nil {
-		gone, err := v.WriteGone(ctx, to, before)
-		if err := errors.Join(err, written(err)); err != nil {
-			return err
-		}
-		fmt.Fprintf(a.Err, "%s: values that have left: %s\n", field, show.Grouped(uint64(gone)))
-		return nil
-	}
-	err = v.Write(ctx, to, f.format)
-	if err := errors.Join(err, written(err)); err != nil {
+	defer closeBefore() // read only
+	if err := writeOut(ctx, a, f.out, func(to *bufio.Writer) error { return v.WriteGone(ctx, to, before) }); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.Err, "%s: vectors %s, records with a value that is unknown to the model %s\n", field, show.Grouped(v.Known), show.Grouped(v.Unknown))
+	fmt.Fprintf(a.Err, "%s: values that have left: %s\n", field, show.Grouped(v.Gone))
 	return nil
 }
 

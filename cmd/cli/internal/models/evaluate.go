@@ -1,6 +1,7 @@
 package models
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -118,8 +119,8 @@ func runEvaluate(ctx context.Context, a *app.App, f *evaluateFlags) (err error) 
 	if err := a.BeginComputing(); err != nil {
 		return err
 	}
-	remove, err := spool(ctx, a, f.files)
-	defer func() { err = errors.Join(err, remove()) }()
+	copies, err := spool(ctx, a, f.files)
+	defer func() { err = errors.Join(err, copies.remove()) }()
 	if err != nil {
 		return err
 	}
@@ -129,16 +130,16 @@ func runEvaluate(ctx context.Context, a *app.App, f *evaluateFlags) (err error) 
 		}
 	}
 	var r *report.Evaluation
-	err = withPredictions(ctx, a, f, f.model, f.Columns(), func(p *predict.Predictions) (err error) {
-		if f.Name == "" {
-			r, err = p.Answer(ctx, &f.Question)
-			return err
-		}
-		return withPredictions(ctx, a, f, f.Name, nil, func(other *predict.Predictions) (err error) {
+	err = withPredictions(ctx, a, f, f.model, f.Columns(), func(p *predict.Predictions) error {
+		answer := func(other *predict.Predictions) (err error) {
 			f.Other = other
 			r, err = p.Answer(ctx, &f.Question)
 			return err
-		})
+		}
+		if f.Name == "" {
+			return answer(nil)
+		}
+		return withPredictions(ctx, a, f, f.Name, nil, answer)
 	})
 	if err != nil {
 		return err
@@ -146,13 +147,10 @@ func runEvaluate(ctx context.Context, a *app.App, f *evaluateFlags) (err error) 
 	if err := r.Show(f.metric); err != nil {
 		return fault.Input(err)
 	}
-	to, done, err := destination(ctx, a, f.out)
-	if err != nil {
-		return err
-	}
-	err = cmp.Or(writeEvaluation(to, r, f.format), to.Flush())
-	a.Warn(r.Warnings...)
-	return errors.Join(err, done(err))
+	return writeOut(ctx, a, f.out, func(to *bufio.Writer) error {
+		defer a.Warn(r.Warnings...)
+		return cmp.Or(writeEvaluation(to, r, f.format), to.Flush())
+	})
 }
 
 // agreeOnTerms chooses the weights and the groups of a comparison, so that it does not matter which model is named first.

@@ -1,6 +1,7 @@
 package models
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -165,8 +166,8 @@ func runPredict(ctx context.Context, a *app.App, f *predictFlags) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	remove, err := spool(ctx, a, f.files)
-	defer func() { err = errors.Join(err, remove()) }()
+	copies, err := spool(ctx, a, f.files)
+	defer func() { err = errors.Join(err, copies.remove()) }()
 	if err != nil {
 		return err
 	}
@@ -186,9 +187,9 @@ func runPredict(ctx context.Context, a *app.App, f *predictFlags) (err error) {
 		Reported: f.split, Explain: f.explain, Background: background, Log: a.WarningLog(), Before: kept.scorer}
 	o.RefusesEmpty, o.AllowEmpty = f.split == "", f.allowEmpty
 	if d.Events != nil && f.split == "" {
-		pairs := &completer{model: f.model}
-		defer func() { err = errors.Join(err, pairs.close()) }()
-		o.Complete = pairs.complete
+		o.Complete = func(ctx context.Context, d job.Data) (job.Data, string, error) {
+			return complete(ctx, f.model, d, &copies)
+		}
 	}
 	scorer, err := predict.New(ctx, model, d, split, o)
 	if err != nil {
@@ -196,12 +197,7 @@ func runPredict(ctx context.Context, a *app.App, f *predictFlags) (err error) {
 	}
 	kept.scorer = scorer
 	defer func() { err = errors.Join(err, scorer.Close()) }()
-	to, done, err := destination(ctx, a, f.out)
-	if err != nil {
-		return err
-	}
-	err = scorer.Write(ctx, to)
-	if err := errors.Join(err, done(err)); err != nil {
+	if err := writeOut(ctx, a, f.out, func(to *bufio.Writer) error { return scorer.Write(ctx, to) }); err != nil {
 		return err
 	}
 	if f.format != "json" {

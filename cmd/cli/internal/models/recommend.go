@@ -153,8 +153,8 @@ func retrieve(ctx context.Context, a *app.App, f *predictFlags, catalog []string
 		return err
 	}
 	defer release() // read only
-	remove, err := spool(ctx, a, f.files)
-	defer func() { err = errors.Join(err, remove()) }()
+	copies, err := spool(ctx, a, f.files)
+	defer func() { err = errors.Join(err, copies.remove()) }()
 	if err = cmp.Or(err, r.Model.Retrieves()); err != nil {
 		return err
 	}
@@ -164,12 +164,7 @@ func retrieve(ctx context.Context, a *app.App, f *predictFlags, catalog []string
 	if err := checkOut(ctx, a, f.out, r.Data, catalog...); err != nil {
 		return err
 	}
-	to, done, err := destination(ctx, a, f.out)
-	if err != nil {
-		return err
-	}
-	err = write(ctx, r, to)
-	if err := errors.Join(err, done(err)); err != nil {
+	if err := writeOut(ctx, a, f.out, func(to *bufio.Writer) error { return write(ctx, r, to) }); err != nil {
 		return err
 	}
 	fmt.Fprintf(a.Err, "%s: %s records\n", r.Model.Name, show.Grouped(r.Records))

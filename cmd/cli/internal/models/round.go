@@ -59,8 +59,17 @@ func (f *roundFlags) chosen(c changesFlags, onnx bool) (bool, error) {
 
 // exportRounded writes the model of an artifact, or the one that whole writes, in other precisions.
 func exportRounded(ctx context.Context, a *app.App, f *roundFlags, output app.Output, model string, to trained.Destination, whole func(dir string) (*artifact.Manifest, error)) error {
-	return withModel(ctx, a, model, to.Dir, whole, func(from *artifact.Artifact, j *job.Job) error {
-		forms, bits, err := forms(ctx, a, f, from, j)
+	return withModel(ctx, a, model, to.Dir, whole, func(from *artifact.Artifact, j *job.Job) (err error) {
+		var forms []quantize.Form
+		var bits *quantize.Bits
+		if f.budget == "" {
+			forms, err = quantize.ParseForms(ctx, from, j, f.precisions)
+			if err != nil && ctx.Err() == nil {
+				err = fault.Input(fmt.Errorf("--precision: %w", err))
+			}
+		} else if bits, err = chooseBits(ctx, a, f, from, j); err == nil {
+			forms = bits.Forms
+		}
 		if err != nil {
 			return err
 		}
@@ -89,22 +98,6 @@ func shrink(ctx context.Context, a *app.App, model, dir string, o budget.Options
 		a.Warn("a budget is for a single model, so this uses the tuning's best trial and not its ensemble")
 	}
 	return budget.Shrink(ctx, model, dir, o)
-}
-
-// forms returns the storage forms that --precision names, or those chosen for --quantize-to along with their report.
-func forms(ctx context.Context, a *app.App, f *roundFlags, from *artifact.Artifact, j *job.Job) ([]quantize.Form, *quantize.Bits, error) {
-	if f.budget != "" {
-		bits, err := chooseBits(ctx, a, f, from, j)
-		if err != nil {
-			return nil, nil, err
-		}
-		return bits.Forms, bits, nil
-	}
-	forms, err := quantize.ParseForms(ctx, from, j, f.precisions)
-	if err != nil && ctx.Err() == nil {
-		err = fault.Input(fmt.Errorf("--precision: %w", err))
-	}
-	return forms, nil, err
 }
 
 // chooseBits spends the budget.

@@ -14,18 +14,29 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 )
 
-// spool replaces "-" (the standard input) and pipes among some files by temporary copies, because data are read more than
-// once. remove deletes the copies, and must be called after an error, too.
-func spool(ctx context.Context, a *app.App, files []string) (remove func() error, err error) {
-	var dirs []string
-	remove = func() (err error) {
-		for _, dir := range dirs {
-			err = errors.Join(err, os.RemoveAll(dir))
-		}
-		return err
+// tempDirs are the temporary folders of a command.
+type tempDirs []string
+
+func (t *tempDirs) add() (string, error) {
+	dir, err := os.MkdirTemp("", "fathom-")
+	if err == nil {
+		*t = append(*t, dir)
 	}
+	return dir, err
+}
+
+func (t tempDirs) remove() (err error) {
+	for _, dir := range t {
+		err = errors.Join(err, os.RemoveAll(dir))
+	}
+	return err
+}
+
+// spool replaces "-" (the standard input) and pipes among some files by temporary copies, because data are read more than
+// once. The copies must be removed after an error, too.
+func spool(ctx context.Context, a *app.App, files []string) (copies tempDirs, err error) {
 	if first := slices.Index(files, "-"); first >= 0 && slices.Contains(files[first+1:], "-") {
-		return remove, fault.Input(errors.New("- is given twice: the standard input can be read only once"))
+		return nil, fault.Input(errors.New("- is given twice: the standard input can be read only once"))
 	}
 	for i, file := range files {
 		name := filepath.Base(file)
@@ -34,27 +45,32 @@ func spool(ctx context.Context, a *app.App, files []string) (remove func() error
 		} else if info, err := os.Stat(file); err != nil || info.Mode()&fs.ModeNamedPipe == 0 {
 			continue
 		}
-		dir, err := os.MkdirTemp("", "fathom-")
+		dir, err := copies.add()
+		if err == nil {
+			files[i] = filepath.Join(dir, name)
+			err = copyUntilDone(ctx, a, files[i], file)
+		}
 		if err != nil {
-			return remove, fmt.Errorf("copy %s: %w", name, err)
-		}
-		dirs, files[i] = append(dirs, dir), filepath.Join(dir, name)
-		to, err := os.Create(files[i])
-		if err != nil {
-			return remove, fmt.Errorf("copy %s: %w", name, err)
-		}
-		copied := make(chan error, 1)
-		go func() { copied <- copyInput(a, to, file) }() // reading a pipe cannot be interrupted
-		select {
-		case err = <-copied:
-		case <-ctx.Done():
-			err = context.Cause(ctx)
-		}
-		if err := errors.Join(err, to.Close()); err != nil {
-			return remove, fmt.Errorf("copy %s: %w", name, err)
+			return copies, fmt.Errorf("copy %s: %w", name, err)
 		}
 	}
-	return remove, nil
+	return copies, nil
+}
+
+// copyUntilDone returns when ctx ends, although reading a pipe cannot be interrupted.
+func copyUntilDone(ctx context.Context, a *app.App, path, file string) error {
+	to, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	copied := make(chan error, 1)
+	go func() { copied <- copyInput(a, to, file) }()
+	select {
+	case err = <-copied:
+	case <-ctx.Done():
+		err = context.Cause(ctx)
+	}
+	return errors.Join(err, to.Close())
 }
 
 func copyInput(a *app.App, to io.Writer, file string) error {
