@@ -70,10 +70,8 @@ per_cpu.`,
 			if err != nil {
 				return app.WithUsage(err, cmd.UseLine())
 			}
-			if !cmd.Flags().Changed("output") {
-				if progress.NewScreen(a.Out) == nil { // for a program
-					f.output = app.OutputJSON
-				}
+			if !cmd.Flags().Changed("output") && progress.NewScreen(a.Out) == nil { // for a program
+				f.output = app.OutputJSON
 			}
 			if err := f.complete(cmd); err != nil {
 				return app.WithUsage(err, cmd.UseLine())

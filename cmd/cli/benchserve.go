@@ -44,7 +44,7 @@ throughput.`,
 			}
 			o.JSON, o.Out = out == app.OutputJSON, a.Out
 			o.Start = func(ctx context.Context, model string) (*bench.Served, error) {
-				return startServer(ctx, a, model, fmt.Sprintf("--realtime=%t", o.RealTime))
+				return startServer(ctx, a, model, o.RealTime)
 			}
 			return bench.Serve(cmd.Context(), o)
 		},
@@ -83,13 +83,13 @@ func checkServeBench(o *bench.ServeOptions) error {
 }
 
 // startServer starts this program as a server on loopback addresses.
-func startServer(ctx context.Context, a *app.App, model string, more ...string) (*bench.Served, error) {
+func startServer(ctx context.Context, a *app.App, model string, realTime bool) (*bench.Served, error) {
 	binary, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	args := []string{"serve", "--model", "bench=" + model, "--listen", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--insecure", "--log-level", "warn"}
-	cmd := exec.CommandContext(ctx, binary, append(args, more...)...)
+	cmd := exec.CommandContext(ctx, binary, append(args, fmt.Sprint("--realtime=", realTime))...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.Stderr = a.Err
 	out, err := cmd.StdoutPipe()

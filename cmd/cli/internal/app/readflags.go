@@ -37,18 +37,9 @@ func (r *ReadFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&r.Quotes, "quotes", "", "quotes of csv and tsv files: double, backslash, none or auto")
 	cmd.Flags().StringVar(&r.Decimal, "decimal", "", "decimal separator of csv and tsv files: . or ,")
 	cmd.Flags().StringVar(&r.Encoding, "encoding", "", "encoding of text files, such as windows-1252")
-	cmd.Flags().VarPF(noHeader{r}, "no-header", "", "csv and tsv files begin with a record, not with the names of the columns; =false says that they have names").NoOptDefVal = "true"
-}
-
-// noHeader is a boolean flag whose false differs from leaving it out.
-type noHeader struct{ *ReadFlags }
-
-func (f noHeader) String() string   { return strconv.FormatBool(f.header != nil && !*f.header) }
-func (f noHeader) Type() string     { return "bool" }
-func (f noHeader) IsBoolFlag() bool { return true }
-
-func (f noHeader) Set(text string) error {
-	none, err := strconv.ParseBool(text)
-	f.header = new(!none)
-	return err
+	cmd.Flags().BoolFunc("no-header", "csv and tsv files begin with a record, not with the names of the columns; =false says that they have names", func(text string) error {
+		none, err := strconv.ParseBool(text)
+		r.header = new(!none)
+		return err
+	})
 }

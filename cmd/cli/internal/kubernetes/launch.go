@@ -82,13 +82,20 @@ and 2 after an error.`,
 			if err := readWithFlags(a, cmd, args[0], &f.manifestFlags); err != nil {
 				return err
 			}
-			j, err := jobToLaunch(&f)
+			if err := f.check(); err != nil {
+				return err
+			}
+			j, err := f.Resolve()
 			if err != nil {
 				return err
 			}
 			if f.on == app.OnLocal {
 				return runLocally(cmd.Context(), a, j.Job)
 			}
+			if err := cmp.Or(j.CheckOneSeed(), j.CheckReach(j.Spec, f.onThisMachine)); err != nil {
+				return err
+			}
+			f.what = j.Followed
 			if !f.diff && f.dryRun == "" {
 				if err := f.source.KeepGuesses(cmd.Context(), f.job.Publish); err != nil {
 					return err
@@ -118,22 +125,6 @@ func (f *launchFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.wait, "wait", waitDone, "how long to wait: done, ready or false")
 	flags.DurationVar(&f.timeout, "timeout", 15*time.Minute, "how long all pods may take to become ready")
 	cmd.MarkFlagsMutuallyExclusive("dry-run", "diff")
-}
-
-// jobToLaunch checks the flags, and resolves the job.
-func jobToLaunch(f *launchFlags) (*request.Job, error) {
-	if err := f.check(); err != nil {
-		return nil, err
-	}
-	j, err := f.Resolve()
-	if err != nil {
-		return nil, err
-	}
-	f.what = j.Followed
-	if f.on == app.OnLocal {
-		return j, nil
-	}
-	return j, cmp.Or(j.CheckOneSeed(), j.CheckReach(j.Spec, f.onThisMachine))
 }
 
 // errChanges: there is a difference.
