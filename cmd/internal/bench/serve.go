@@ -110,7 +110,8 @@ func Serve(ctx context.Context, o ServeOptions) (err error) {
 		defer func() { err = errors.Join(err, closeEngine()) }()
 	} else {
 		begun := readClock()
-		s, err := o.Start(ctx, o.Model)
+		var s *Served
+		s, err = o.Start(ctx, o.Model)
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,8 @@
 package bench
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,4 +22,16 @@ func TestLoadEndsInTime(t *testing.T) {
 			t.Errorf("%d requests in %s, %v", len(took.ms), got, err)
 		}
 	})
+}
+
+func TestServeReportsAServerThatStopsBadly(t *testing.T) {
+	t.Parallel()
+	crashed := errors.New("the server has crashed")
+	start := func(context.Context, string) (*Served, error) { // without an address, so that the measurement ends at once
+		return &Served{Stop: func() error { return crashed }}, nil
+	}
+	err := Serve(t.Context(), ServeOptions{Rows: 3900, Protocol: "grpc", Candidates: 1, Clients: 1, Start: start})
+	if !errors.Is(err, crashed) {
+		t.Errorf("error %v, want %v", err, crashed)
+	}
 }
