@@ -93,7 +93,7 @@ func Baselines(ctx context.Context, r *report.Result, trained string) (all []Bas
 		return nil
 	}
 	if r.Budget == nil {
-		err = withModel(ctx, r.Artifact.Dir, add)
+		err = probe.With(ctx, r.Artifact.Dir, add)
 	} else { // the exported model may lack fields and dimensions
 		err = withFull(ctx, trained, "", func(m *full) error { return add(m.Model) })
 	}
@@ -110,6 +110,10 @@ func termsOf(m *probe.Model, r *report.Result) (t terms, missing string) {
 	}
 	if s := r.Search; s != nil {
 		t.fields = s.Fields
+	} else {
+		for i, of := range m.Plan.Tables {
+			t.fields = append(t.fields, strategy.FieldReport{Name: of.Name, Rows: m.Artifact.Manifest.Tables[i].Rows})
+		}
 	}
 	if s := r.Search; r.Budget == nil {
 		largest := slices.MaxFunc(s.Fields, func(a, b strategy.FieldReport) int { return cmp.Compare(a.Kept*int64(a.Width), b.Kept*int64(b.Width)) })
@@ -121,11 +125,6 @@ func termsOf(m *probe.Model, r *report.Result) (t terms, missing string) {
 	for _, kept := range r.Budget.Tables {
 		if counterNamed(m.Plan, kept.Name) < 0 {
 			t.bytes += kept.Bytes
-		}
-	}
-	for i, of := range m.Plan.Tables {
-		if r.Search == nil {
-			t.fields = append(t.fields, strategy.FieldReport{Name: of.Name, Rows: m.Artifact.Manifest.Tables[i].Rows})
 		}
 	}
 	if t.numberBits = 4; t.size(t.dim, math.MaxInt64) < t.bytes {

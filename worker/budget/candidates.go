@@ -48,17 +48,7 @@ func candidatesOf(open func(context.Context) (measured, final *full, err error))
 
 func (c *candidates) close() error {
 	c.crew.stop()
-	return closeAll(c.full, c.final)
-}
-
-// closeAll closes those of some models that are open.
-func closeAll(models ...*full) (err error) {
-	for _, m := range models {
-		if m != nil {
-			err = errors.Join(err, m.close())
-		}
-	}
-	return err
+	return errors.Join(c.full.close(), c.final.close())
 }
 
 // Up to pointsMax points are computed at a time, as long as they fit into pointsBytes. A search seldom has use for more.
@@ -78,7 +68,7 @@ func (m *full) pointBytes(records *probe.Records) int64 {
 	for _, b := range records.Pieces {
 		keys += len(b.Keys)
 	}
-	rows := min(int64(m.rows()), int64(keys)) + int64(piecesUnderWay*keys/len(records.Pieces))
+	rows := min(int64(rowsIn(m.Artifact)), int64(keys)) + int64(piecesUnderWay*keys/len(records.Pieces))
 	return 4 * int64(widest) * rows
 }
 
@@ -91,7 +81,7 @@ func (c *candidates) openModels(ctx context.Context) error {
 		}
 		c.full, c.final = measured, final
 		for _, m := range []*full{c.full, c.final} {
-			if m != nil && m.large == nil && cmp.Or(c.final, c.full).rows() > sampledAbove {
+			if m != nil && m.large == nil && rowsIn(cmp.Or(c.final, c.full).Artifact) > sampledAbove {
 				m.large = wholeRange{m}
 			}
 		}
@@ -130,9 +120,9 @@ func (c *candidates) compute(ctx context.Context, one frontier.Candidate) error 
 	return err
 }
 
-// rows counts those of all tables.
-func (m *full) rows() (n uint64) {
-	for _, t := range m.Artifact.Manifest.Tables {
+// rowsIn counts those of all tables.
+func rowsIn(a *artifact.Artifact) (n uint64) {
+	for _, t := range a.Manifest.Tables {
 		n += uint64(t.Rows)
 	}
 	return n

@@ -38,11 +38,7 @@ type census struct {
 const entryBytes = 8 + 2 + 8
 
 func newCensus(ctx context.Context, model *artifact.Artifact, plan *embedding.Plan, scratch string) (*census, error) {
-	c, rows := &census{model: model, plan: plan, dir: scratch}, 0
-	for _, t := range model.Manifest.Tables {
-		rows += int(t.Rows)
-	}
-	c.ranges = 1 + rows/keysInMemory
+	c := &census{model: model, plan: plan, dir: scratch, ranges: 1 + int(rowsIn(model))/keysInMemory}
 	for range len(plan.Tables) + len(plan.Counters) {
 		c.pending = append(c.pending, map[shard.Key]uint64{})
 	}

@@ -19,7 +19,7 @@ import (
 // Compare cuts the trained baseline, which is the checkpoint at a location, to its bytes. It then scores the same records
 // with it and with the artifact in dir, and fills in the result. root is as in Options.
 func (b Baseline) Compare(ctx context.Context, location, root, dir string, result *report.Baseline) error {
-	return withModel(ctx, dir, func(winner *probe.Model) error {
+	return probe.With(ctx, dir, func(winner *probe.Model) error {
 		return withFull(ctx, location, root, func(m *full) error {
 			cut, bytes, err := m.cut(ctx, b.terms)
 			if err != nil {

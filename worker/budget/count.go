@@ -11,7 +11,6 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
-	"github.com/fathom-train/fathom/ps/client"
 	pstable "github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -19,11 +18,24 @@ import (
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
+// openUncounted opens an artifact, with the frequencies of its training data. With final, those include the records of its
+// final stage if its job has one.
+func openUncounted(ctx context.Context, model string, place dataPlace, final bool) (m *full, err error) {
+	err = trained.InScratch(func(scratch string) error {
+		dir, frequencies, err := counted(ctx, model, place, scratch, final)
+		if err == nil {
+			m, err = openCounted(ctx, dir, frequencies, place)
+		}
+		return err
+	})
+	return m, err
+}
+
 // counted counts the values in the training data of a model that has no frequencies. It writes the model and the frequencies
 // as artifacts below scratch. A shared table becomes one for each field, if the data tell the field of every row.
 func counted(ctx context.Context, model string, place dataPlace, scratch string, final bool) (fullDir, frequenciesDir string, err error) {
 	fullDir, frequenciesDir = filepath.Join(scratch, "full"), filepath.Join(scratch, "frequencies")
-	return fullDir, frequenciesDir, withModel(ctx, model, func(m *probe.Model) error {
+	return fullDir, frequenciesDir, probe.With(ctx, model, func(m *probe.Model) error {
 		apart := *m.Job
 		apart.Spec.Embedding.Tables = embedding.PerField
 		plan, err := apart.Embedding()
@@ -159,7 +171,5 @@ func (s censusSource) values(ctx context.Context, table int, keys []shard.Key, u
 		}
 		return values, ctx.Err()
 	}
-	width := s.model.Manifest.Tables[table].Schema.Width()
-	values = make([]float32, len(keys)*width)
-	return values, s.model.Pull(ctx, 0, []client.Rows{{Table: uint16(table), Width: width, Keys: keys, Values: values}}, nil)
+	return pull(ctx, s.model, table, s.model.Manifest.Tables[table].Schema.Width(), keys)
 }

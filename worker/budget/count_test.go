@@ -44,7 +44,7 @@ model: {name: fm}, train: {batch_size: 1000, embedding_init: {kind: normal, scal
 	model := filepath.Join(root, "model")
 	_, err = untrained.Write(ctx, model, j, slices.Values(records.Pieces))
 	var want *probe.Score
-	must(err, withModel(ctx, model, func(m *probe.Model) (err error) {
+	must(err, probe.With(ctx, model, func(m *probe.Model) (err error) {
 		want, err = probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, records.Pieces)
 		return err
 	}))

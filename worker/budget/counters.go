@@ -10,7 +10,6 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/ps/artifact"
-	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -71,12 +70,12 @@ func (m *full) newCounters(ctx context.Context, counter int) (*counters, error) 
 		c.kinds = append(c.kinds, kind{tally: t, rows: rows})
 		c.count(t.class(), rows, float64(rows*float64(t[0]+t[1])))
 	}
-	total := client.Rows{Table: uint16(c.table), Width: embedding.CounterWidth, Keys: []shard.Key{embedding.TotalKey}, Values: make([]float32, embedding.CounterWidth)}
-	if err := m.Rows.Pull(ctx, 0, []client.Rows{total}, nil); err != nil {
+	total, err := pull(ctx, m.Rows, c.table, embedding.CounterWidth, []shard.Key{embedding.TotalKey})
+	if err != nil {
 		return nil, err
 	}
-	if !embedding.Absent(total.Values) {
-		c.total = tallyOf(total.Values)
+	if !embedding.Absent(total) {
+		c.total = tallyOf(total)
 	}
 	return c, nil
 }

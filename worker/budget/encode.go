@@ -41,9 +41,8 @@ func (m *full) orders(all []stored) (orders []order) {
 
 // encoding is the pass for a candidate. A range yields the rows that each table keeps, by ascending key.
 func encoding(ctx context.Context, store frontier.Store, of frontier.Candidate, from ranges, orders []order) pass[[][]byte] {
-	return pass[[][]byte]{store, frontier.Task{Candidate: of, Pass: frontier.Encode}, from.names(), func(i, threads int) ([][]byte, error) {
-		return encodeRange(ctx, from, i, threads, orders)
-	}}
+	do := func(i, threads int) ([][]byte, error) { return encodeRange(ctx, from, i, threads, orders) }
+	return pass[[][]byte]{store, frontier.Task{Candidate: of, Pass: frontier.Encode}, from.names(), do}
 }
 
 func encodeRange(ctx context.Context, from ranges, i, threads int, orders []order) ([][]byte, error) {

@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/trained"
+	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
 // Options replace what the job of a checkpoint says, unless they are empty.
@@ -146,6 +147,39 @@ func (c *candidates) unpack(ctx context.Context, of frontier.Candidate, dir stri
 		a.Manifest.Attached, a.Manifest.AttachedAt = c.attached.Attached, c.attached.AttachedAt
 		written, err = a.Copy(ctx, dir)
 		return errors.Join(err, a.Close())
+	})
+	return written, err
+}
+
+// Shrink is Export for any model that trained.Resolve finds. It uses the model's checkpoint if there is one.
+func Shrink(ctx context.Context, location, dir string, o Options) (written *artifact.Manifest, err error) {
+	from, err := trained.ResolveWarmStart(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	if from.Checkpoint != "" {
+		return Export(ctx, from.Checkpoint, dir, o)
+	}
+	err = probe.With(ctx, from.Artifact, func(m *probe.Model) error {
+		if m.Artifact.Manifest.Compact() {
+			return fault.Input(artifact.ErrCompact)
+		}
+		if m.Job.Spec.Data.Events != nil {
+			return fault.Input(errors.New("a budget needs the records of the event log, which lie beside the checkpoints: name the working directory or the model store"))
+		}
+		c := candidatesOf(func(ctx context.Context) (*full, *full, error) {
+			place := dataPlace{cmp.Or(o.Root, trained.DataRoot(ctx, from.Artifact)), m.Job.Spec.Data.Copies}
+			m, err := openUncounted(ctx, from.Artifact, place, true)
+			if err == nil {
+				m.seen = append(m.seen, m.Job.FinalSplits()...) // the model from before the final stage is gone
+			}
+			return m, nil, err
+		})
+		c.store.Hash, c.attached = m.Artifact.Manifest.StateHash, m.Artifact.Manifest.About
+		if written, err = c.export(ctx, m.Job, dir, o); err == nil && written == nil {
+			written, err = m.Artifact.Copy(ctx, dir)
+		}
+		return err
 	})
 	return written, err
 }

@@ -52,8 +52,5 @@ func eachTable[T any](n int, f func(table int) (T, error)) ([]T, error) {
 
 // forEachTable is eachTable for work that has no result and cannot fail.
 func forEachTable(n int, f func(table int)) {
-	_, _ = eachTable(n, func(table int) (none struct{}, _ error) {
-		f(table)
-		return none, nil
-	})
+	parallel.For(n, parallel.Cores(tablesAtOnce), func(_, table int) { f(table) })
 }

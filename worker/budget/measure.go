@@ -8,9 +8,10 @@ import (
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/parallel"
-	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/budget/distill"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
@@ -54,7 +55,7 @@ func (m *full) measure(ctx context.Context, records *probe.Records, tables []*se
 	threads := make([]measurer, parallel.Cores(measuringThreads))
 	return parallel.InOrder(ctx, len(records.Pieces), len(threads), func(ctx context.Context, thread, piece int, result *[]reads) error {
 		own, b := &threads[thread], recalled.into(records.Pieces[piece], piece)
-		*result = resized(*result, len(tables))
+		*result = network.Grow(*result, len(tables))
 		if err := m.measureEmbeddings(ctx, own, b, piece, frequencies, *result); err != nil {
 			return err
 		}
@@ -70,9 +71,7 @@ func (m *full) measure(ctx context.Context, records *probe.Records, tables []*se
 // measureEmbeddings takes a piece forward and backward, and overwrites the reads of the tables of embeddings.
 func (m *full) measureEmbeddings(ctx context.Context, own *measurer, b *dataset.Batch, piece int, frequencies *probe.Rows, into []reads) (err error) {
 	if own.net == nil {
-		scored := *m.Job // only a pass for training can go backward
-		scored.Spec.Model = scored.Spec.Model.AsScored()
-		if own.net, err = scored.Network(); err != nil {
+		if own.net, err = distill.NetworkOf(m.Job); err != nil {
 			return err
 		}
 		own.dDense = zerosLike(m.Dense)
@@ -90,19 +89,18 @@ func (m *full) measureEmbeddings(ctx context.Context, own *measurer, b *dataset.
 	}
 	own.net.Backward(m.Dense, logits, own.dDense, own.dColumns)
 	for t := range tables {
-		into[t].gradients = resized(into[t].gradients, len(tables[t].Values))
+		into[t].gradients = network.Grow(into[t].gradients, len(tables[t].Values))
 		clear(into[t].gradients)
 		tables[t].Grads = into[t].gradients
 	}
 	m.Plan.Scatter(tables, seen, own.dColumns)
 	for t := range tables {
-		read := client.Rows{Table: uint16(m.net.Sources[t]), Width: 1, Keys: keys[t][:len(keys[t])-len(m.Plan.Tables[t].Common)]}
-		read.Values = make([]float32, len(read.Keys))
-		if err := frequencies.Pull(ctx, 0, []client.Rows{read}, nil); err != nil {
+		read, err := pull(ctx, frequencies, m.net.Sources[t], 1, keys[t][:len(keys[t])-len(m.Plan.Tables[t].Common)])
+		if err != nil {
 			return err
 		}
-		into[t].classes = resized(into[t].classes, len(read.Values))
-		for o, f := range read.Values {
+		into[t].classes = network.Grow(into[t].classes, len(read))
+		for o, f := range read {
 			into[t].classes[o] = octave(f)
 		}
 	}
@@ -111,18 +109,11 @@ func (m *full) measureEmbeddings(ctx context.Context, own *measurer, b *dataset.
 
 // lookUp is probe.Occurrences into the buffers of a thread. Fresh memory for each piece would cost more than the network.
 func (m *full) lookUp(ctx context.Context, own *measurer, b *dataset.Batch) error {
-	pull := func(table, width int, keys []shard.Key, rows *embedding.TableRows) error {
-		rows.Values, rows.Index = resized(rows.Values, len(keys)*width), resized(rows.Index, len(keys))
-		for o := range rows.Index {
-			rows.Index[o] = int32(o)
-		}
-		return m.Rows.Pull(ctx, 0, []client.Rows{{Table: uint16(table), Width: width, Keys: keys, Values: rows.Values}}, nil)
-	}
 	samples := embedding.Samples{N: b.N, Keys: b.Keys, Weights: b.Weights, Offsets: b.Offsets}
 	own.counterKeys = m.Plan.CounterKeys(own.counterKeys, samples)
-	own.counters = resized(own.counters, len(own.counterKeys))
+	own.counters = network.Grow(own.counters, len(own.counterKeys))
 	for c, keys := range own.counterKeys {
-		if err := pull(len(m.Plan.Tables)+c, embedding.CounterWidth, keys, &own.counters[c]); err != nil {
+		if err := probe.PullEach(ctx, m.Rows, len(m.Plan.Tables)+c, embedding.CounterWidth, keys, &own.counters[c]); err != nil {
 			return err
 		}
 	}
@@ -133,22 +124,8 @@ func (m *full) lookUp(ctx context.Context, own *measurer, b *dataset.Batch) erro
 		own.seen = samples
 	}
 	own.keys = m.Plan.Keys(own.keys, own.seen)
-	own.tables = resized(own.tables, len(own.keys))
-	for t, of := range m.Plan.Tables {
-		rows := &own.tables[t]
-		if err := pull(t, of.Width, own.keys[t], rows); err != nil {
-			return err
-		}
-		if len(of.Common) == 0 {
-			continue
-		}
-		m.Plan.ReadCommon(t, own.seen, *rows, nil)
-		for o, at := range rows.Index { // each occurrence needs a gradient of its own
-			copy(rows.Values[o*of.Width:][:of.Width], rows.Values[int(at)*of.Width:])
-			rows.Index[o] = int32(o)
-		}
-	}
-	return nil
+	own.tables = network.Grow(own.tables, len(own.keys))
+	return probe.ReadOccurrences(ctx, m.Plan, m.Rows, own.seen, own.keys, own.tables)
 }
 
 // measure overwrites the reads of a table of counts. Their gradients are those of the numbers that the fields compute from them.
@@ -193,8 +170,6 @@ func (c *counters) gradients(ctx context.Context, m *full, b *dataset.Batch, dCo
 	}
 	return byRecord, nil
 }
-
-func resized[T any](buf []T, n int) []T { return slices.Grow(buf[:0], n)[:n] }
 
 func zerosLike(all [][]float32) (zeros [][]float32) {
 	for _, v := range all {

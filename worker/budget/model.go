@@ -17,6 +17,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -155,8 +157,12 @@ func openArtifact(ctx context.Context, dir string, place dataPlace) (*full, erro
 	return m, nil
 }
 
+// close may be called on nil.
 func (m *full) close() error {
-	if m.counted == nil {
+	switch {
+	case m == nil:
+		return nil
+	case m.counted == nil:
 		return m.Artifact.Close()
 	}
 	return errors.Join(m.Artifact.Close(), m.counted.Close())
@@ -185,14 +191,13 @@ type projected struct {
 }
 
 // Pull implements network.Weights for rows.
-func (p projected) Pull(ctx context.Context, version uint64, wanted []client.Rows, _ [][]float32) error {
+func (p projected) Pull(ctx context.Context, _ uint64, wanted []client.Rows, _ [][]float32) error {
 	for _, w := range wanted {
-		source := p.from.table(p.net.Sources[w.Table]).Schema
-		read := client.Rows{Table: source.ID, Width: source.Width(), Keys: w.Keys, Values: make([]float32, len(w.Keys)*source.Width())}
-		if err := p.from.Rows.Pull(ctx, version, []client.Rows{read}, nil); err != nil {
-			return err
+		source := p.net.Sources[w.Table]
+		rows, err := pull(ctx, p.from.Rows, source, p.from.table(source).Schema.Width(), w.Keys)
+		if err == nil {
+			rows, err = p.from.project(ctx, p.net, int(w.Table), w.Keys, rows)
 		}
-		rows, err := p.from.project(ctx, p.net, int(w.Table), w.Keys, read.Values)
 		if err != nil {
 			return err
 		}
@@ -216,22 +221,15 @@ func (m *full) table(id int) artifact.Table {
 	return t
 }
 
-func withModel(ctx context.Context, dir string, do func(*probe.Model) error) error {
-	a, j, err := trained.OpenSingle(ctx, dir)
-	if err != nil {
-		return err
-	}
-	m, err := probe.Open(a, j)
-	if err == nil {
-		err = do(m)
-	}
-	return errors.Join(err, a.Close())
-}
-
 // frequenciesOf returns those of keys in a table, and 0 for keys without a row.
 func (m *full) frequenciesOf(ctx context.Context, table int, keys []shard.Key) ([]float32, error) {
-	values := make([]float32, len(keys))
-	return values, m.frequencies.Pull(ctx, 0, []client.Rows{{Table: uint16(m.net.Sources[table]), Width: 1, Keys: keys, Values: values}}, nil)
+	return pull(ctx, m.frequencies, m.net.Sources[table], 1, keys)
+}
+
+// pull returns the rows of some keys in a table.
+func pull(ctx context.Context, from network.Weights, table, width int, keys []shard.Key) ([]float32, error) {
+	values := make([]float32, len(keys)*width)
+	return values, from.Pull(ctx, 0, []client.Rows{{Table: uint16(table), Width: width, Keys: keys, Values: values}}, nil)
 }
 
 // scan calls f for every row of a table, by ascending key. The model must not be a sample.
@@ -305,3 +303,32 @@ const bf16Bits = 8
 func octave(x float32) int { return int(math.Float32bits(x) >> 23 & 255) }
 
 func square(x float64) float64 { return float64(x * x) }
+
+// project turns rows of the trained model into those of a shape's table, with its folded statistics.
+func (m *full) project(ctx context.Context, n *distill.Net, table int, keys []shard.Key, rows []float32) ([]float32, error) {
+	rows = n.Project(nil, table, rows)
+	for _, f := range n.Folds {
+		if f.Into != n.Sources[table] {
+			continue
+		}
+		cross := shard.NewHasher(m.Job.Spec.Data.ResolvedFields()[f.Field].KeyName())
+		counted := []shard.Key{embedding.TotalKey}
+		for _, k := range keys {
+			counted = append(counted, cross.Mixed(uint64(k)))
+		}
+		// The artifact wants ascending keys, and tables are projected side by side, so each call has Rows of its own.
+		counts, err := pull(ctx, probe.NewRows(m.weights, f.Counter+1), f.Counter, embedding.CounterWidth, counted)
+		if err != nil {
+			return nil, err
+		}
+		rows = slices.Clone(rows)
+		formula := embedding.NewFormula(f.Kind, embedding.TallyOf(counts))
+		numbers := make([]float32, len(f.Weights))
+		for i := range keys {
+			clear(numbers)
+			formula.Add(numbers, embedding.TallyOf(counts[(1+i)*embedding.CounterWidth:]), 1)
+			rows[i*n.Plan.Tables[table].Width] += kernel.Dot(f.Weights, numbers)
+		}
+	}
+	return rows, nil
+}

@@ -20,21 +20,19 @@ func newCandidates(location, root string) *candidates {
 	c := candidatesOf(nil)
 	c.open = func(ctx context.Context) (measured, final *full, err error) {
 		err = c.eachModel(ctx, location, root, func(at string, isFinal bool, sample *sampler) (err error) {
-			var m *full
-			if sample != nil {
-				m, err = sample.open(ctx)
-			} else {
-				m, err = openFull(ctx, at, root)
-			}
+			m := &measured
 			if isFinal {
-				final = m
+				m = &final
+			}
+			if sample != nil {
+				*m, err = sample.open(ctx)
 			} else {
-				measured = m
+				*m, err = openFull(ctx, at, root)
 			}
 			return err
 		})
 		if err != nil {
-			return nil, nil, errors.Join(err, closeAll(measured, final))
+			return nil, nil, errors.Join(err, measured.close(), final.close())
 		}
 		return measured, final, nil
 	}

@@ -31,8 +31,6 @@ type sampler struct {
 	checkpointRanges
 	store frontier.Store
 	place dataPlace
-	// final says that it is the model after a final stage.
-	final bool
 	head  artifact.Head
 	// blank is the model with no rows, and zeros in its tensors. wanted has the keys that the search reads, by table.
 	blank  *full
@@ -47,9 +45,10 @@ type rangeSample struct {
 	Dense map[uint16][]float32
 }
 
-// newSampler lists the keys that the search reads, unless the store has them. The caller closes the sampler.
+// newSampler lists the keys that the search reads, unless the store has them. final says that it is the model after a final stage.
+// The caller closes the sampler.
 func newSampler(ctx context.Context, location, root string, store frontier.Store, final bool) (s *sampler, err error) {
-	s = &sampler{store: store, final: final}
+	s = &sampler{store: store}
 	err = trained.WithCheckpoint(ctx, location, func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
 		s.location, s.manifest, s.store.Hash = location, from, from.StateHash
 		learned, err := job.FromJSON(from.Spec)

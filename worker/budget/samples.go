@@ -40,9 +40,6 @@ func trainedSplits(j *job.Job, final bool) []string {
 	return append([]string{"train"}, j.FinalSplits()...)
 }
 
-// hideSeen is for a model after its final stage, without the measured one: those records are no longer held out.
-func (s *samples) hideSeen(j *job.Job) { s.seen = append(s.seen, j.FinalSplits()...) }
-
 // has reports whether there are held-out records of a split.
 func (s *samples) has(split string) bool { return s.data.Has(split) && !slices.Contains(s.seen, split) }
 

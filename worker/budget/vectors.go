@@ -8,7 +8,6 @@ import (
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/matrix"
-	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -35,12 +34,12 @@ func (s sampled) copies() float64 { return max(1, s.rows/sampledRows) }
 func (m *full) newVectors(ctx context.Context, table int) (*vectors, error) {
 	of := &m.Plan.Tables[table]
 	v, shared := &vectors{sensitivity: newSensitivity(of.Width)}, sharedKeys(m.Plan, table)
-	rows := client.Rows{Table: uint16(table), Width: of.Width, Keys: shared, Values: make([]float32, len(shared)*of.Width)}
-	if err := m.Rows.Pull(ctx, 0, []client.Rows{rows}, nil); err != nil {
+	rows, err := pull(ctx, m.Rows, table, of.Width, shared)
+	if err != nil {
 		return nil, err
 	}
 	v.absent = make([]float32, of.Width)
-	for row := range slices.Chunk(rows.Values, of.Width) {
+	for row := range slices.Chunk(rows, of.Width) {
 		kernel.Axpy(1/float32(len(shared)), row, v.absent)
 	}
 	all, err := m.summary(ctx, table)

@@ -5,7 +5,6 @@ package finish
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -49,15 +48,14 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 	j.Spec.Data.Root = cmp.Or(dataRoot, j.Spec.Data.Root)
 	r, err := report.New(s)
 	c := gate.Candidate{Job: j, Parts: report.PartsOf(s), Checkpoint: trained.FinalCheckpoint(s), Measured: s.GetFinalStage().GetMeasured()}
-	if err == nil && r.Recommender == nil {
-		c.HeldOutAUC = r.HeldOutAUC()
+	if err == nil {
+		c.Recommender, c.WorseThanConstant = r.Recommender, r.WorseThanConstant(j, s.GetSplits())
+		if r.Recommender == nil {
+			c.HeldOutAUC = r.HeldOutAUC()
+		}
 		if r.FinalStage != nil {
 			c.MeasuredAUC = c.HeldOutAUC
 		}
-	}
-	if err == nil {
-		c.Recommender = r.Recommender
-		c.WorseThanConstant = r.WorseThanConstant(j, s.GetSplits())
 	}
 	m := &Model{Result: r, Candidate: c, baseline: &baseline{job: j}, snapshot: s.GetSnapshot(), status: s}
 	m.Baseline = m.behindBaseline
@@ -141,32 +139,19 @@ func (m *Model) Explain(ctx context.Context) {
 	if m.Result.Artifact == nil || !m.Explainable() || m.early.addTo(ctx, m) {
 		return
 	}
-	m.Unexplained(withArtifact(ctx, m.Result.Artifact.Dir, func(a *artifact.Artifact) error { return m.explain(ctx, a) }))
+	m.Unexplained(trained.WithArtifact(ctx, m.Result.Artifact.Dir, func(a *artifact.Artifact) error { return m.explain(ctx, a) }))
 }
 
 // ExplainWith is Explain with the artifact in dir, which must not have trained on the held-out records.
 func (m *Model) ExplainWith(ctx context.Context, dir string) error {
-	return withArtifact(ctx, dir, func(a *artifact.Artifact) error { return m.explainBy(ctx, a) })
-}
-
-func withArtifact(ctx context.Context, dir string, do func(*artifact.Artifact) error) error {
-	a, err := artifact.OpenLazily(ctx, dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(do(a), a.Close())
+	return trained.WithArtifact(ctx, dir, func(a *artifact.Artifact) error { return m.explainBy(ctx, a) })
 }
 
 func (m *Model) explain(ctx context.Context, exported *artifact.Artifact) error {
 	if m.Measured == "" {
 		return m.explainBy(ctx, exported)
 	}
-	return trained.InScratch(func(dir string) error {
-		if _, err := trained.FromCheckpoint(ctx, m.Measured, dir); err != nil {
-			return err
-		}
-		return m.ExplainWith(ctx, dir)
-	})
+	return trained.WithExport(ctx, m.Measured, func(a *artifact.Artifact) error { return m.explainBy(ctx, a) })
 }
 
 func (m *Model) explainBy(ctx context.Context, a *artifact.Artifact) error {

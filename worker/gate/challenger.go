@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
 // Comparison is the outcome of a champion/challenger test on files that neither model has seen. The champion is a follower's
@@ -33,8 +34,8 @@ func Compare(ctx context.Context, update *job.Job, retrained string, elsewhere b
 
 func compare(ctx context.Context, update *job.Job, retrained string) (c Comparison, err error) {
 	e := new(examination)
-	err = e.withModel(ctx, retrained, func(challenger *model) error {
-		return e.withModel(ctx, update.Spec.From.Model, func(champion *model) error {
+	err = e.withModel(ctx, retrained, func(challenger *probe.Model) error {
+		return e.withModel(ctx, update.Spec.From.Model, func(champion *probe.Model) error {
 			e.Job = challenger.Job
 			e.setCurrent(champion)
 			d := asTest(challenger.Job.Spec.Data, update.Spec.Data.Train...)

@@ -29,12 +29,12 @@ var periodChecks = []periodCheck{
 	{name: job.CheckDuplicates, damage: true, run: checks.duplicates},
 	{name: job.CheckMissing, run: byField(checks.missing, func(m *measured) map[string]float64 { return m.Missing })},
 	{name: job.CheckUnknown, run: byField(checks.unknown, func(m *measured) map[string]float64 { return m.Unknown })},
-	{name: job.CheckUnknown, run: checks.units},
+	{name: job.CheckUnknown, run: byField(checks.jump, func(m *measured) map[string]string { return m.misfits })},
 	{name: job.CheckCardinality, run: byField(checks.cardinality, func(m *measured) map[string]float64 { return m.Cardinality })},
 	{name: job.CheckFileAUC, labels: true, damage: true, run: checks.quality},
 }
 
-func byField(check func(checks, *measured, history, string), of func(*measured) map[string]float64) func(checks, *measured, history) {
+func byField[V any](check func(checks, *measured, history, string), of func(*measured) map[string]V) func(checks, *measured, history) {
 	return func(c checks, m *measured, h history) {
 		for _, field := range slices.Sorted(maps.Keys(of(m))) {
 			check(c, m, h, field)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
 // hasSeen reports whether the new model has trained on a held-out split, in its final stage.
@@ -13,7 +14,7 @@ func (e *examination) hasSeen(split string) bool {
 }
 
 // withUnseeing calls do with the new model as it was before it had seen a held-out split.
-func (e *examination) withUnseeing(ctx context.Context, split string, do func(*model) error) error {
+func (e *examination) withUnseeing(ctx context.Context, split string, do func(*probe.Model) error) error {
 	if !e.hasSeen(split) {
 		return do(e.trained)
 	}
@@ -33,7 +34,7 @@ func (e *examination) compareHeldOut(ctx context.Context, d job.Data, split stri
 		return nil
 	}
 	e.note("the models are compared before the final stage, in which the new one has trained on the %s split", split)
-	return e.withUnseeing(ctx, split, func(m *model) error { return e.compareOn(ctx, m, d, split, split) })
+	return e.withUnseeing(ctx, split, func(m *probe.Model) error { return e.compareOn(ctx, m, d, split, split) })
 }
 
 // checkValidation checks the validation files that the final stage has trained on, as training files are. They are no part of

@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
+	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
 // Unreadable is the check that fails when a file or a model cannot be read for checking. It cannot be skipped.
@@ -101,7 +102,7 @@ type examination struct {
 	Candidate
 	checks
 	// current is the model that the job continued from, and trained its own. Either may be nil.
-	current, trained *model
+	current, trained *probe.Model
 	// converged says that the new model has passed checkDivergence.
 	converged bool
 	// shared are the tasks, and their classes, that both predict.
@@ -154,7 +155,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	if c.Job.Spec.Budget.Serves() { // the earlier model is a checkpoint, and only full models tell which values are new
 		own = c.Checkpoint
 	}
-	err := c.withModel(ctx, own, func(trained *model) error {
+	err := c.withModel(ctx, own, func(trained *probe.Model) error {
 		e.trained, e.shared = trained, sharedTasks(c.Job.Spec.Data, c.Job.Spec.Data)
 		if err := e.checkLists(ctx); err != nil {
 			return err
@@ -170,12 +171,12 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 				return err
 			}
 		}
-		return c.withModel(ctx, earlier, func(current *model) error {
+		return c.withModel(ctx, earlier, func(current *probe.Model) error {
 			e.setCurrent(current)
 			if from := c.Job.Spec.From.Published(); from.StateHash != "" && current.Artifact.Manifest.StateHash != from.StateHash {
 				return fault.Input(fmt.Errorf("%s no longer has the model that the job continued from", from.Model))
 			}
-			e.history.modelAUC = cmp.Or(current.heldOutAUC(), before.AUC)
+			e.history.modelAUC = cmp.Or(heldOutAUC(current), before.AUC)
 			if err := e.checkFiles(ctx, false); err != nil {
 				return err
 			}
@@ -223,7 +224,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	return r, nil
 }
 
-func (e *examination) setCurrent(m *model) {
+func (e *examination) setCurrent(m *probe.Model) {
 	today, was := e.Job.Spec.Data, m.Job.Spec.Data
 	e.current, e.shared = m, sharedTasks(today, was)
 	for _, t := range today.Tasks {

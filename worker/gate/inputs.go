@@ -94,8 +94,7 @@ func dependence(groups []int, labels []float32) float64 {
 			sum += float64(y)
 		}
 	}
-	type tally struct{ records, high float64 }
-	tallies := make([]tally, len(groups))
+	tallies := make([]struct{ records, high float64 }, len(groups))
 	var high float64
 	for r, y := range labels {
 		if y == y {

@@ -195,7 +195,7 @@ func sampleAndClose(ctx context.Context, data *dataset.Set, split string) (*prob
 
 // readFor returns the records of a sample as a model reads them, whose fields may be others than the job's. It
 // returns nil if the files do not have these fields any more, or if they give other records.
-func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split string, sample *probe.Records) (*probe.Records, error) {
+func (e *examination) readFor(ctx context.Context, m *probe.Model, d job.Data, split string, sample *probe.Records) (*probe.Records, error) {
 	was := m.Job.Spec.Data
 	if reflect.DeepEqual(was.Fields, d.Fields) && slices.Equal(was.Dense, d.Dense) && reflect.DeepEqual(was.WithoutFits().Retrieval(), d.WithoutFits().Retrieval()) {
 		return sample, nil

@@ -12,52 +12,34 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/shard"
-	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
-// model is an exported model, which scores records as a server would.
-type model struct{ *probe.Model }
-
 // withModel opens the artifact or checkpoint at a location. do gets nil for "".
-func (c Candidate) withModel(ctx context.Context, location string, do func(*model) error) error {
+func (c Candidate) withModel(ctx context.Context, location string, do func(*probe.Model) error) error {
 	if location == "" {
 		return do(nil)
 	}
-	with := func(a *artifact.Artifact, j *job.Job) error {
-		m, err := probe.Open(a, j)
-		if err != nil {
-			return err
-		}
-		return do(&model{m})
-	}
-	withOwn := func(a *artifact.Artifact) error {
+	with := func(a *artifact.Artifact) error {
 		j, err := trained.JobOf(a)
 		if err != nil {
 			return fault.Input(err)
 		}
-		return with(a, j)
+		m, err := probe.Open(a, j)
+		if err != nil {
+			return err
+		}
+		return do(m)
 	}
-	var source *checkpoint.Source
-	err := checkpoint.With(ctx, location, func(b checkpoint.Bucket) (err error) {
-		source, err = checkpoint.ReadSource(ctx, b)
-		return err
-	})
-	switch {
+	switch source, err := trained.SourceAt(ctx, location); {
 	case errors.As(err, new(*bucket.Error)) || bucket.Passing(err, false) || ctx.Err() != nil:
 		return cmp.Or(err, ctx.Err())
 	case err != nil: // it is gone or damaged
 		return fault.Input(fmt.Errorf("%s: %w", Name(location), err))
 	case source.Artifact:
-		a, j, err := trained.OpenSingle(ctx, location)
-		if err != nil {
-			return err
-		}
-		return errors.Join(with(a, j), a.Close())
+		return probe.With(ctx, location, do)
 	}
 	if c.Open != nil {
 		a, err := c.Open(ctx, location)
@@ -65,34 +47,17 @@ func (c Candidate) withModel(ctx context.Context, location string, do func(*mode
 			return err
 		}
 		if a != nil {
-			return withOwn(a)
+			return with(a)
 		}
 	}
-	return trained.InScratch(func(dir string) error {
-		if _, err := trained.FromCheckpoint(ctx, location, dir); err != nil {
-			return err
-		}
-		a, err := artifact.OpenLazily(ctx, dir) // it has just been written
-		if err != nil {
-			return err
-		}
-		return errors.Join(withOwn(a), a.Close())
-	})
+	return trained.WithExport(ctx, location, with)
 }
 
-// heldOutAUC is the AUC that the model's own job has reported; 0: none.
-func (m *model) heldOutAUC() float64 {
+// heldOutAUC is the AUC that a model's own job has reported; 0: none.
+func heldOutAUC(m *probe.Model) float64 {
 	test, _ := m.Artifact.Manifest.Score("test")
 	valid, _ := m.Artifact.Manifest.Score("valid")
 	return cmp.Or(test.AUC, valid.AUC)
-}
-
-// knows reports which of a field's keys, in ascending order, have a row. A nil model knows none.
-func (m *model) knows(field int, keys []shard.Key) ([]bool, error) {
-	if m == nil {
-		return make([]bool, len(keys)), nil
-	}
-	return network.Known(m.Plan, m.Artifact.Has, field, keys)
 }
 
 // heldOutSplit returns the split on which models are compared, or "" if the data hold out no records.
@@ -119,7 +84,7 @@ func (e *examination) measureHeldOut(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	return e.withUnseeing(ctx, heldOutSplit(d), func(m *model) error {
+	return e.withUnseeing(ctx, heldOutSplit(d), func(m *probe.Model) error {
 		s, err := e.score(ctx, m, sample)
 		if err == nil {
 			e.history.heldOut = s.lowerBounds()
@@ -168,7 +133,7 @@ func (e *examination) checkDivergence(ctx context.Context, why string) error {
 }
 
 // compareOn compares the current model with a new one on a split, if both can read it. name is what the verdict calls it.
-func (e *examination) compareOn(ctx context.Context, trained *model, d job.Data, split, name string) error {
+func (e *examination) compareOn(ctx context.Context, trained *probe.Model, d job.Data, split, name string) error {
 	was, now, err := e.scoreBoth(ctx, trained, d, split)
 	if was != nil {
 		e.models(was, now, name, e.history)
@@ -177,7 +142,7 @@ func (e *examination) compareOn(ctx context.Context, trained *model, d job.Data,
 }
 
 // scoreBoth scores the same records with the current model and a new one. was is nil if the current one cannot read them.
-func (e *examination) scoreBoth(ctx context.Context, trained *model, d job.Data, split string) (was, now *scored, err error) {
+func (e *examination) scoreBoth(ctx context.Context, trained *probe.Model, d job.Data, split string) (was, now *scored, err error) {
 	sample, err := e.readSample(ctx, d, split)
 	if err != nil {
 		return nil, nil, err

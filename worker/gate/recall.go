@@ -3,12 +3,9 @@ package gate
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io/fs"
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/report"
 )
 
@@ -49,11 +46,11 @@ func (c Candidate) referenceRecall(earlier *recall) *recall {
 func (e *examination) compareRecommenders(ctx context.Context, before *record) error {
 	was := before.Recall
 	if was == nil { // the records of release 0.9 have none
-		result, err := report.Read(ctx, checkpoint.Join(e.Replaces, report.ResultFile))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		result, err := ResultOf(ctx, e.Replaces)
+		if err != nil {
 			return err
 		}
-		was = recallOf(cmp.Or(result, &report.Result{}).Recommender)
+		was = recallOf(result.Recommender)
 	}
 	now := recallOf(e.Recommender)
 	if was == nil || now == nil {

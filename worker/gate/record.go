@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"io/fs"
 	"log/slog"
 
@@ -71,10 +70,7 @@ func (r *record) store(ctx context.Context, models ...string) error {
 		if model == "" {
 			continue
 		}
-		err := checkpoint.With(ctx, model, func(b checkpoint.Bucket) error {
-			return b.Create(ctx, recordName, func(w io.Writer) error { return json.NewEncoder(w).Encode(r) })
-		})
-		if err != nil {
+		if err := trained.WriteJSON(ctx, model, recordName, r); err != nil {
 			return err
 		}
 	}
@@ -128,5 +124,5 @@ func once[T any](ctx context.Context, model, name string, compute func() (T, err
 	if result, err = compute(); err != nil {
 		return result, err
 	}
-	return result, trained.WriteFile(ctx, model, name, func(w io.Writer) error { return json.NewEncoder(w).Encode(result) })
+	return result, trained.WriteJSON(ctx, model, name, result)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
 // retrains reports whether a model from scratch is compared with the one that it replaces.
@@ -27,18 +28,19 @@ func (e *examination) compareRetrained(ctx context.Context) error {
 	if e.log.job != nil {
 		return e.compareRecommenders(ctx, before)
 	}
-	reported, err := reportedAUC(ctx, e.Replaces)
+	result, err := ResultOf(ctx, e.Replaces)
 	if err != nil {
 		return err
 	}
-	return e.withModel(ctx, e.Replaces, func(current *model) error {
+	reported := result.HeldOutAUC() // before it trained on those records; 0: unknown
+	return e.withModel(ctx, e.Replaces, func(current *probe.Model) error {
 		if e.setCurrent(current); len(e.shared) == 0 {
 			e.failIncomparable("it predicts other labels")
 			return nil
 		}
 		e.compareFiles(history{files: before.Files})
 		if split := heldOutSplit(e.Job.Spec.Data); split != "" && reported > 0 {
-			err := e.withUnseeing(ctx, split, func(trained *model) error { return e.compareWithReported(ctx, trained, split, reported) })
+			err := e.withUnseeing(ctx, split, func(trained *probe.Model) error { return e.compareWithReported(ctx, trained, split, reported) })
 			// The mean AUC of several tasks hides a broken one, and a regression has none.
 			if err != nil || e.verdict.Models != nil && len(e.Job.Spec.Data.Tasks) == 0 {
 				return err
@@ -126,7 +128,7 @@ func (e *examination) compareFiles(reference history) {
 
 // compareWithReported compares the AUCs of the two models. The current one may have trained on the held-out records, and its
 // own job may have had easier ones. So the new model fails only if it is worse than both figures.
-func (e *examination) compareWithReported(ctx context.Context, trained *model, split string, reported float64) error {
+func (e *examination) compareWithReported(ctx context.Context, trained *probe.Model, split string, reported float64) error {
 	was, now, err := e.scoreBoth(ctx, trained, e.Job.Spec.Data, split)
 	if was == nil || err != nil {
 		return err
@@ -143,14 +145,11 @@ func (e *examination) compareWithReported(ctx context.Context, trained *model, s
 	return nil
 }
 
-// reportedAUC is what a published model has reached on held-out records before it trained on them; 0: unknown.
-func reportedAUC(ctx context.Context, model string) (float64, error) {
+// ResultOf returns the result of a published model, which is empty if the model has none.
+func ResultOf(ctx context.Context, model string) (*report.Result, error) {
 	r, err := report.Read(ctx, checkpoint.Join(model, report.ResultFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return 0, nil
+		return new(report.Result), nil
 	}
-	if err != nil {
-		return 0, err
-	}
-	return r.HeldOutAUC(), nil
+	return r, err
 }

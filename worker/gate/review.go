@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
 // Reviewed is the request of Review.
@@ -40,7 +41,7 @@ func Review(ctx context.Context, request []byte, checkpoint, root string, elsewh
 		}
 		e := &examination{Gate: r.Gate.Filled(), verdict: &report.Verdict{}}
 		e.Elsewhere = elsewhere
-		err = e.withModel(ctx, checkpoint, func(current *model) error {
+		err = e.withModel(ctx, checkpoint, func(current *probe.Model) error {
 			j := *current.Job
 			j.Spec.Data.Root = r.Root
 			if !j.Spec.Data.LabelDelay.Waits() {

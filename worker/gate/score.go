@@ -70,7 +70,7 @@ func newScored(head *models.Head, predictions, labels, weights []float32) *score
 }
 
 // score scores a sample that has a model's fields and the job's labels, for the tasks and classes in e.shared.
-func (e *examination) score(ctx context.Context, m *model, sample *probe.Records) (*scored, error) {
+func (e *examination) score(ctx context.Context, m *probe.Model, sample *probe.Records) (*scored, error) {
 	scorer, err := network.NewScorer(m.Job, m.Artifact, m.Dense, models.Weights{})
 	if err != nil {
 		return nil, fault.Input(err)

@@ -1,7 +1,6 @@
 package gate
 
 import (
-	"maps"
 	"math"
 	"slices"
 
@@ -56,13 +55,7 @@ func isLogarithm(d job.Data, name string) bool {
 	return slices.ContainsFunc(d.Fields, func(f job.Field) bool { return f.Name == name && f.Transform == "log" })
 }
 
-// units fails the numbers that have left their fit and have jumped.
-func (c checks) units(m *measured, h history) {
-	for _, field := range slices.Sorted(maps.Keys(m.misfits)) {
-		c.jump(m, h, field)
-	}
-}
-
+// jump fails a number that has left its fit, if it has also jumped.
 func (c checks) jump(m *measured, h history, field string) {
 	quartile := func(i int) func(report.FileStats) (float64, bool) {
 		return func(f report.FileStats) (float64, bool) {

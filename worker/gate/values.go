@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/internal/numbering"
+	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
@@ -114,7 +115,7 @@ func (r recentValues) has(k shard.Key) bool {
 
 // countUnknown measures the share of each field's values that neither the current model nor a recent file has. In the
 // first file of all, the first half of the records stands in for those.
-func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records) error {
+func (e *examination) countUnknown(m *measured, by *probe.Model, sample *probe.Records) error {
 	m.Unknown, m.independent = map[string]float64{}, map[string]float64{}
 	fields, half := by.Job.Spec.Data.ResolvedFields(), int64(0)
 	if e.current == nil && len(e.recent) == 0 {
@@ -176,9 +177,12 @@ func (e *examination) valuesOf(field int, records []*dataset.Batch, place int, m
 	if len(keys) < 2 { // a number, or something like the date that is new in every file
 		return v, nil
 	}
-	known, err := e.current.knows(field, keys)
-	if err != nil {
-		return v, err
+	known := make([]bool, len(keys))
+	if m := e.current; m != nil {
+		var err error
+		if known, err = network.Known(m.Plan, m.Artifact.Has, field, keys); err != nil {
+			return v, err
+		}
 	}
 	var all, unknown, squares float64
 	for i, k := range keys {

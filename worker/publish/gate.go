@@ -47,10 +47,10 @@ func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint st
 	r := &chain.Rejection{Files: map[string]string{}, Model: of(""), Short: map[string]bool{}, Plausible: map[string]bool{}}
 	for _, period := range periods {
 		why := of(period.Name)
+		if why == "" {
+			continue
+		}
 		for _, name := range period.Files {
-			if why == "" {
-				continue
-			}
 			r.Short[name], r.Plausible[name] = period.Short, period.Plausible
 			if slices.Contains(earlier, name) {
 				r.Matured = append(r.Matured, chain.File{Name: name, HeldBack: "its labels have matured, and " + why})

@@ -95,7 +95,7 @@ func (m *merger) open(ctx context.Context) error {
 }
 
 func (m *merger) save(ctx context.Context) error {
-	return trained.WriteFile(ctx, m.Models, mergeFile, func(w io.Writer) error { return json.NewEncoder(w).Encode(m.state) })
+	return trained.WriteJSON(ctx, m.Models, mergeFile, m.state)
 }
 
 // read returns the events of a file without those of removed users, and whether it has dropped any.

@@ -116,10 +116,7 @@ func (p *Publisher) Report(ctx context.Context, e *proto.RemoteTask) error {
 
 // Findings implements follower.Storage.
 func (*Publisher) Findings(ctx context.Context, model string) ([]byte, error) {
-	r, err := report.Read(ctx, checkpoint.Join(model, report.ResultFile))
-	if errors.Is(err, fs.ErrNotExist) { // a job was repeated whose model has been deleted
-		r, err = new(report.Result), nil
-	}
+	r, err := gate.ResultOf(ctx, model) // a job may be repeated whose model has been deleted
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/finish"
 	"github.com/fathom-train/fathom/worker/report"
+	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // successor is the model of a job that is to become a store's current one.
@@ -113,7 +114,7 @@ func (s *successor) takeName(ctx context.Context, r *report.Result) (err error) 
 
 // current returns the name of the store's current model, or "".
 func (s *successor) current(ctx context.Context) (string, error) {
-	name, err := (&artifact.Pointer{Store: s.models, Label: artifact.NewestName}).Model(ctx)
+	name, err := trained.Current(ctx, s.models)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}

@@ -43,31 +43,33 @@ func AttachAs(ctx context.Context, about *artifact.About, j job.Job, trainedAs, 
 }
 
 // EarlierEvents finds the histories that a warm start continues.
-func EarlierEvents(ctx context.Context, from *job.From) (f *events.Folder, err error) {
+func EarlierEvents(ctx context.Context, from *job.From) (*events.Folder, error) {
 	location, err := Earlier(ctx, from)
 	if err != nil {
 		return nil, err
 	}
-	err = checkpoint.With(ctx, location, func(b checkpoint.Bucket) error {
-		source, err := checkpoint.ReadSource(ctx, b)
-		if err != nil {
-			return err
-		}
-		if source.StateHash != from.StateHash {
-			return fmt.Errorf("%s no longer has the model that the job continues from", location)
-		}
-		if source.Artifact {
-			m, err := artifact.ManifestAt(ctx, location)
-			if err == nil {
-				f = &events.Folder{Location: location, Files: m.Attached}
-			}
-			return err
-		}
-		j, err := job.FromJSON(source.Spec)
-		if err == nil {
-			f, err = events.OpenFolder(ctx, DataBeside(j, location))
-		}
-		return err
-	})
-	return f, err
+	source, err := SourceAt(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	if source.StateHash != from.StateHash {
+		return nil, fmt.Errorf("%s no longer has the model that the job continues from", location)
+	}
+	if source.Artifact {
+		return attachedAt(ctx, location)
+	}
+	j, err := job.FromJSON(source.Spec)
+	if err != nil {
+		return nil, err
+	}
+	return events.OpenFolder(ctx, DataBeside(j, location))
+}
+
+// attachedAt returns the attached files of the artifact at a location.
+func attachedAt(ctx context.Context, location string) (*events.Folder, error) {
+	m, err := artifact.ManifestAt(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	return &events.Folder{Location: location, Files: m.Attached}, nil
 }

@@ -2,18 +2,18 @@ package trained
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 
+	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/fsm"
-
-	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/proto/job"
 )
 
 // WithCheckpoint opens the checkpoint at a location, or the newest of those in
@@ -148,4 +148,18 @@ func MeasuredCheckpoint(ctx context.Context, location string, m *checkpoint.Mani
 // WriteFile creates a file in the folder at a location.
 func WriteFile(ctx context.Context, location, name string, write func(io.Writer) error) error {
 	return checkpoint.With(ctx, location, func(b checkpoint.Bucket) error { return b.Create(ctx, name, write) })
+}
+
+// WriteJSON is WriteFile for a value.
+func WriteJSON(ctx context.Context, location, name string, value any) error {
+	return WriteFile(ctx, location, name, func(w io.Writer) error { return json.NewEncoder(w).Encode(value) })
+}
+
+// SourceAt describes the checkpoint or the single artifact at a location.
+func SourceAt(ctx context.Context, location string) (*checkpoint.Source, error) {
+	b, err := checkpoint.Open(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	return checkpoint.ReadSource(ctx, b)
 }

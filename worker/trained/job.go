@@ -133,11 +133,8 @@ func sameTables(j *job.Job, tables []table.Schema) error {
 		return fmt.Errorf("the model has %d tables, its job %d", len(tables), len(want))
 	}
 	for i, t := range want {
-		same := t.Name == tables[i].Name && len(t.Columns) == len(tables[i].Columns)
-		for k := 0; same && k < len(t.Columns); k++ {
-			same = t.Columns[k].Name == tables[i].Columns[k].Name && t.Columns[k].Width == tables[i].Columns[k].Width
-		}
-		if !same {
+		same := func(a job.Column, b table.Column) bool { return a.Name == b.Name && a.Width == b.Width }
+		if t.Name != tables[i].Name || !slices.EqualFunc(t.Columns, tables[i].Columns, same) {
 			return fmt.Errorf("table %d of the model is %q with columns %v, its job has %q with %v", i, tables[i].Name, tables[i].Columns, t.Name, t.Columns)
 		}
 	}
@@ -154,4 +151,15 @@ func sameTensors(j *job.Job, tensors []artifact.Tensor) error {
 		return fmt.Errorf("its dense tensors are %s, its job has %s", show.Clip(got, 400), show.Clip(want, 400))
 	}
 	return nil
+}
+
+// VectorIn is where the embedding stands in the rows of a table; of width 0: they have none.
+func VectorIn(s table.Schema) (at, width int) {
+	for _, c := range s.Columns {
+		if c.Name == model.Embedding {
+			return at, c.Width
+		}
+		at += c.Width
+	}
+	return at, 0
 }

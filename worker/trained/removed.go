@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"slices"
 
-	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/internal/recommend/events"
 )
@@ -17,12 +16,11 @@ import (
 func Revived(ctx context.Context, from, to string) string {
 	var abouts [2]events.About
 	for i, location := range []string{from, to} {
-		m, err := artifact.ManifestAt(ctx, location)
-		if err != nil || len(m.Attached) == 0 { // a model is often left because it is damaged
+		f, err := attachedAt(ctx, location)
+		if err != nil || len(f.Files) == 0 { // a model is often left because it is damaged
 			return ""
 		}
-		m.AttachedAt = location
-		if abouts[i], err = events.LoadAbout(ctx, &m.About); err != nil {
+		if abouts[i], err = f.About(ctx); err != nil {
 			return fmt.Sprintf("it is not known whether the histories of removed users are served again: %v", err)
 		}
 	}
@@ -31,11 +29,11 @@ func Revived(ctx context.Context, from, to string) string {
 
 // Changing makes a change to the store, and returns what Revived says about the current models before and after it.
 func (s Store) Changing(ctx context.Context, change func() error) (warning string, err error) {
-	before, unknown := s.current(ctx)
+	before, unknown := Current(ctx, s.place)
 	if err := change(); err != nil || unknown != nil { // the change may be what repairs the store
 		return "", err
 	}
-	after, err := s.current(ctx)
+	after, err := Current(ctx, s.place)
 	if err != nil || after == before {
 		return "", err
 	}
@@ -61,13 +59,11 @@ func Removed(ctx context.Context, store string) (users []uint64, err error) {
 
 // KeepRemovals adds those of a model to its store, where they outlast a rollback.
 func KeepRemovals(ctx context.Context, store, name string) error {
-	location := checkpoint.Join(store, name)
-	m, err := artifact.ManifestAt(ctx, location)
-	if err != nil || len(m.Attached) == 0 {
+	f, err := attachedAt(ctx, checkpoint.Join(store, name))
+	if err != nil {
 		return err
 	}
-	m.AttachedAt = location
-	about, err := events.LoadAbout(ctx, &m.About)
+	about, err := f.About(ctx)
 	if err != nil || len(about.Removed) == 0 {
 		return err
 	}

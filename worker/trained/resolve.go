@@ -182,18 +182,15 @@ func ResolveWarmStart(ctx context.Context, location string) (w WarmStart, err er
 }
 
 // hashAt reads the hash of the artifact at a location.
-func hashAt(ctx context.Context, location string) (hash string, err error) {
+func hashAt(ctx context.Context, location string) (string, error) {
 	if e, _ := artifact.EnsembleAt(ctx, location); e != nil { // what is wrong shows below
 		return e.StateHash, nil
 	}
-	err = checkpoint.With(ctx, location, func(b checkpoint.Bucket) error {
-		m, err := checkpoint.ReadSource(ctx, b)
-		if err == nil {
-			hash = m.StateHash
-		}
-		return err
-	})
-	return hash, err
+	m, err := SourceAt(ctx, location)
+	if err != nil {
+		return "", err
+	}
+	return m.StateHash, nil
 }
 
 // CheckpointOf finds the checkpoint of a model in a working directory or at a place of models; "" when there is none.

@@ -55,7 +55,7 @@ func (s Store) Versions(ctx context.Context) ([]Version, error) {
 	if err != nil {
 		return nil, err
 	}
-	current, err := s.current(ctx)
+	current, err := Current(ctx, s.place)
 	if err != nil {
 		return nil, err
 	}
@@ -92,8 +92,9 @@ func (s Store) Versions(ctx context.Context) ([]Version, error) {
 	return all, ctx.Err()
 }
 
-func (s Store) current(ctx context.Context) (string, error) {
-	return (&artifact.Pointer{Store: s.place, Label: artifact.NewestName}).Model(ctx)
+// Current returns the name of the model that a store stands for.
+func Current(ctx context.Context, store string) (string, error) {
+	return (&artifact.Pointer{Store: store, Label: artifact.NewestName}).Model(ctx)
 }
 
 // find returns the name of the model that a user means by a label or a version. Leading zeros of a number may be left out.
@@ -126,7 +127,7 @@ func VersionOf(name string) string {
 func (s Store) Back(ctx context.Context, version string) (err error) {
 	var name string
 	if version == "" {
-		name, err = s.current(ctx)
+		name, err = Current(ctx, s.place)
 	} else {
 		name, err = s.find(ctx, version)
 	}
@@ -159,7 +160,7 @@ func (s Store) replacements(ctx context.Context, name string) ([]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	if current, err := s.current(ctx); err == nil && staged && current != name {
+	if current, err := Current(ctx, s.place); err == nil && staged && current != name {
 		return []string{current}, nil
 	}
 	return artifact.Earlier(ctx, s.place, name)

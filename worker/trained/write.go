@@ -133,6 +133,25 @@ func FromCheckpoint(ctx context.Context, location, dir string) (*artifact.Manife
 	return Incrementally(ctx, location, dir, "", nil)
 }
 
+// WithExport calls do with a temporary export of the checkpoint at a location.
+func WithExport(ctx context.Context, location string, do func(*artifact.Artifact) error) error {
+	return InScratch(func(dir string) error {
+		if _, err := FromCheckpoint(ctx, location, dir); err != nil {
+			return err
+		}
+		return WithArtifact(ctx, dir, do)
+	})
+}
+
+// WithArtifact calls do with an artifact that this process has written, and so need not verify.
+func WithArtifact(ctx context.Context, dir string, do func(*artifact.Artifact) error) error {
+	a, err := artifact.OpenLazily(ctx, dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(a), a.Close())
+}
+
 // Incrementally is FromCheckpoint, but writes an incremental artifact if the checkpoint has the changes to a store's model
 // of a name, whose manifest is since. That may be nil.
 func Incrementally(ctx context.Context, location, dir, name string, since *artifact.Manifest) (m *artifact.Manifest, err error) {

@@ -123,11 +123,6 @@ func (t *Teacher) fill(ctx context.Context, whole *Net, b *batch) error {
 	return nil
 }
 
-// indexAll is index for batches side by side.
-func (t *Teacher) indexAll(all []*batch) {
-	sideBySide(len(all), func(i int) { t.index(all[i]) })
-}
-
 // fillAll is fill for batches that the teacher keeps.
 func (t *Teacher) fillAll(ctx context.Context, all []*batch) error {
 	for _, b := range all {
@@ -143,6 +138,6 @@ func (t *Teacher) fillAll(ctx context.Context, all []*batch) error {
 
 // prepare gives batches that the teacher keeps their rows and logits.
 func (t *Teacher) prepare(ctx context.Context, all []*batch) error {
-	t.indexAll(all)
+	sideBySide(len(all), func(i int) { t.index(all[i]) })
 	return t.fillAll(ctx, all)
 }

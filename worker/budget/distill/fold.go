@@ -9,6 +9,7 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/internal/numbering"
 )
 
 // In an exported model, the statistic of a single column is only a function of the id. Folding adds its effect to the id's
@@ -100,12 +101,9 @@ func (t *Teacher) fitFolds(n *Net) {
 	}
 	// The error is one more input of a layer, and the others must stand in for it.
 	width := len(x) / records
-	change, others := make([]float32, width), make([]int, width-1)
+	change := make([]float32, width)
 	change[width-1] = 1
-	for i := range others {
-		others[i] = i
-	}
-	inputsOf(x, width).refit(change, []float32{0}, others)
+	inputsOf(x, width).refit(change, []float32{0}, numbering.UpTo(width-1))
 	for i, f := range n.Folds {
 		n.Folds[i].Weights = change[:len(f.Weights)]
 		kernel.Add(n.Folds[i].Weights, f.Weights)

@@ -36,14 +36,15 @@ func newNet(j *job.Job, s frontier.Shape) (n *Net, err error) {
 	if n.Plan, err = j.Embedding(); err != nil {
 		return nil, err
 	}
-	if n.network, err = networkOf(j); err != nil {
+	if n.network, err = NetworkOf(j); err != nil {
 		return nil, err
 	}
 	n.tables = make([]embedding.TableRows, len(n.Plan.Tables))
 	return n, nil
 }
 
-func networkOf(j *job.Job) (model.Model, error) {
+// NetworkOf returns one that computes as in scoring, and can go backward.
+func NetworkOf(j *job.Job) (model.Model, error) {
 	scored := *j // only a pass for training can go backward
 	scored.Spec.Model = scored.Spec.Model.AsScored()
 	return scored.Network()

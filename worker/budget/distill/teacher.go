@@ -153,7 +153,7 @@ func (t *Teacher) readLessons(ctx context.Context, train *dataset.Split) error {
 	}
 	floats := 0
 	prepare := func() error {
-		t.indexAll(group)
+		sideBySide(len(group), func(i int) { t.index(group[i]) })
 		fitting := 0
 		for ; fitting < len(group) && floats <= floatsMax; fitting++ {
 			floats += group[fitting].floats()

@@ -39,7 +39,7 @@ func (n *Net) borrow() (own *Net) {
 	select {
 	case own = <-n.idle:
 	default:
-		network, err := networkOf(n.Job)
+		network, err := NetworkOf(n.Job)
 		if err != nil {
 			panic(fmt.Sprintf("distill: BUG: a network cannot be built a second time: %v", err))
 		}

@@ -16,7 +16,6 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/budget"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/trained"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
@@ -117,7 +116,8 @@ func (m *Model) Bits(ctx context.Context, records *probe.Records, limit int64) (
 
 // spend chooses the form of each group.
 func (m *Model) spend(ctx context.Context, b *Bits, groups []Group, costs budget.Costs) error {
-	choices, least := make([][]FieldBits, len(groups)), b.Bytes
+	choices, offers := make([][]FieldBits, len(groups)), make([][]strategy.Offer, len(groups))
+	least := b.Bytes
 	for i, g := range groups {
 		s, err := surveyOf(ctx, costs, g)
 		if err != nil {
@@ -125,12 +125,15 @@ func (m *Model) spend(ctx context.Context, b *Bits, groups []Group, costs budget
 		}
 		choices[i] = m.choices(s)
 		least += choices[i][0].Bytes
+		for _, c := range choices[i] {
+			offers[i] = append(offers[i], strategy.Offer{Size: c.Bytes, Loss: c.Divergence})
+		}
 	}
 	if least > b.Budget {
 		return fmt.Errorf("%w of %s bytes: the smallest forms take %s; raise it, or use --serving-budget",
 			ErrBudget, show.Grouped(b.Budget), show.Grouped(least))
 	}
-	for i, chosen := range strategy.Cheapest(offersOf(choices), b.Budget-b.Bytes) {
+	for i, chosen := range strategy.Cheapest(offers, b.Budget-b.Bytes) {
 		f := choices[i][chosen]
 		b.Fields, b.Bytes = append(b.Fields, f), b.Bytes+f.Bytes
 		if f.Head != "" {
@@ -151,16 +154,6 @@ func (m *Model) spend(ctx context.Context, b *Bits, groups []Group, costs budget
 	return nil
 }
 
-func offersOf(choices [][]FieldBits) [][]strategy.Offer {
-	offers := make([][]strategy.Offer, len(choices))
-	for i, field := range choices {
-		for _, c := range field {
-			offers[i] = append(offers[i], strategy.Offer{Size: c.Bytes, Loss: c.Divergence})
-		}
-	}
-	return offers
-}
-
 // headBytes is what the heads take that the model has already.
 func (m *Model) headBytes() (n int64) {
 	for t, of := range m.Plan.Tables {
@@ -173,20 +166,13 @@ func (m *Model) headBytes() (n int64) {
 
 // Check scores the model that was written in the forms.
 func (b *Bits) Check(ctx context.Context, dir string) error {
-	a, j, err := trained.OpenSingle(ctx, dir)
-	if err != nil {
+	return probe.With(ctx, dir, func(m *probe.Model) (err error) {
+		if b.FileBytes, err = m.Artifact.Manifest.Bytes(); err != nil {
+			return err
+		}
+		b.After, err = probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, b.judging)
 		return err
-	}
-	defer a.Close() // read only
-	m, err := probe.Open(a, j)
-	if err != nil {
-		return err
-	}
-	if b.FileBytes, err = a.Manifest.Bytes(); err != nil {
-		return err
-	}
-	b.After, err = probe.ScoreOf(ctx, j, a, m.Dense, b.judging)
-	return err
+	})
 }
 
 // Write writes the choice for people.

@@ -139,11 +139,8 @@ func measuredDays(v *report.Verdict, matured []report.FileStats) (days []report.
 }
 
 func timeOf(s report.FileStats) time.Time {
-	if s.Time == 0 {
-		return time.Time{}
-	}
 	t := time.Unix(s.Time, 0).UTC()
-	if t.Year() < 0 || t.Year() > 9999 { // JSON has no such times
+	if s.Time == 0 || t.Year() < 0 || t.Year() > 9999 { // JSON has no such years
 		return time.Time{}
 	}
 	return t

@@ -53,7 +53,8 @@ func (m *Model) loadEvents(ctx context.Context, j *job.Job, how Loader) (err err
 	if j.Spec.From != nil {
 		l.from = j.Spec.From.StateHash
 	}
-	if l.counts, err = events.LoadCounts(ctx, about, events.CountsFile); err != nil {
+	folder := &events.Folder{Location: about.AttachedAt, Files: about.Attached}
+	if l.counts, err = folder.Counts(ctx, events.CountsFile); err != nil {
 		return err
 	}
 	l.live.Store(blend.NewLive(l.counts))
@@ -62,7 +63,7 @@ func (m *Model) loadEvents(ctx context.Context, j *job.Job, how Loader) (err err
 		l.users, err = events.ParseUsers(file, l.counts)
 	}
 	if err == nil {
-		l.about, err = events.LoadAbout(ctx, about)
+		l.about, err = folder.About(ctx)
 	}
 	if err == nil {
 		m.own, err = m.ownItems(ctx, how.Before)
@@ -343,4 +344,28 @@ func (m *Model) seedOf(u *User) uint64 {
 		seed = random.Word(seed, uint64(n))
 	}
 	return seed
+}
+
+// CheckAction refuses an action that neither the model's event log nor its job has. It would count as a positive interaction,
+// also if it is a misspelled "dislike". A model whose log has no actions reads none.
+func (m *Model) CheckAction(action string) error {
+	e := m.Data.Events
+	_, logged := slices.BinarySearch(m.log.counts.Actions, action)
+	_, listed := e.Actions[action]
+	if logged || listed || action == "" || e.Action == "" {
+		return nil
+	}
+	return fault.Input(fmt.Errorf("the model does not know the action %.40q: send one of its actions (%.200s), or list the new one in spec.data.events.actions",
+		action, cmp.Or(strings.Join(m.Actions(), ", "), "none")))
+}
+
+// checkActions checks the actions of the events that a user brings along.
+func (m *Model) checkActions(u *User) (err error) {
+	for _, action := range u.Actions {
+		err = cmp.Or(err, m.CheckAction(action))
+	}
+	for _, e := range u.Timed {
+		err = cmp.Or(err, m.CheckAction(e.Action))
+	}
+	return err
 }

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
@@ -51,12 +52,7 @@ func fieldsOf(j *job.Job, m *artifact.Manifest) (all []field, err error) {
 
 // knows reports whether a value has a row, or whether that does not matter for its field.
 func (m *Model) knows(f *field, k shard.Key) bool {
-	for _, i := range f.tables {
-		if m.tables[0].has(i, k) {
-			return true
-		}
-	}
-	return len(f.tables) == 0
+	return len(f.tables) == 0 || slices.ContainsFunc(f.tables, func(i int) bool { return m.tables[0].has(i, k) })
 }
 
 // checkKnown refuses records with a value that the model has no row for.

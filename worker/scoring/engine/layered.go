@@ -107,11 +107,6 @@ func (w *walk) next() (key shard.Key, first float32) {
 	}
 }
 
-// own are the rows that the model does not share.
-func (p *layered) own() []*rows {
-	return slices.DeleteFunc([]*rows{p.changed, p.gone}, func(r *rows) bool { return r == nil })
-}
-
 // has reports whether a key has a row.
 func (p *layered) has(k shard.Key) bool {
 	if p.changed == nil {

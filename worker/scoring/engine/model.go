@@ -67,11 +67,6 @@ type Model struct {
 // Open loads and checks the model that a location stands for (see trained.Resolve).
 func Open(ctx context.Context, location string) (*Model, error) { return Loader{}.Open(ctx, location) }
 
-// Next loads the model at a location by applying its delta to this model. See artifact.OpenNext.
-func (m *Model) Next(ctx context.Context, location string) (*Model, error) {
-	return Loader{Before: m}.Next(ctx, location)
-}
-
 // newModel loads a single model or an ensemble, and takes over its artifacts and its cache.
 func (l Loader) newModel(ctx context.Context, location string, all *trained.Models, before *tables, c *cache) (*Model, error) {
 	a, j := all.Members[0].Artifact, all.Members[0].Job
@@ -176,15 +171,12 @@ func (m *Model) Close() error {
 
 // take adds a reference, unless the model is already freed.
 func (m *Model) take() bool {
-	for {
-		n := m.users.Load()
-		if n == 0 {
-			return false
-		}
+	for n := m.users.Load(); n != 0; n = m.users.Load() {
 		if m.users.CompareAndSwap(n, n+1) {
 			return true
 		}
 	}
+	return false
 }
 
 // Request begins a request, or returns nil if the model is already freed.

@@ -71,7 +71,10 @@ func (r *rows) bytes() int { return bucketBytes*int(r.homes) + 4*len(r.others) }
 // bytes is the memory of all tables.
 func (t *tables) bytes() (n int) {
 	for _, p := range t.all {
-		for _, r := range append(p.own(), p.rows) {
+		for _, r := range []*rows{p.changed, p.gone, p.rows} {
+			if r == nil {
+				continue
+			}
 			n += r.bytes()
 		}
 	}

@@ -154,8 +154,9 @@ func (t *tables) close() {
 		return // it closes the files
 	}
 	for i, p := range t.all {
-		for _, r := range p.own() {
-			r.close()
+		if p.changed != nil { // the model does not share these
+			p.changed.close()
+			p.gone.close()
 		}
 		held.letGo(t.artifact.Manifest.Tables[i].Base().File.SHA256)
 	}

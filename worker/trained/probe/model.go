@@ -5,6 +5,7 @@ package probe
 import (
 	"cmp"
 	"context"
+	"errors"
 	"runtime"
 	"slices"
 
@@ -39,6 +40,19 @@ func Open(a *artifact.Artifact, j *job.Job) (*Model, error) {
 	return &Model{Artifact: a, Job: j, Plan: plan, Rows: NewRows(a, len(a.Manifest.Tables)), Dense: trained.Member{Artifact: a}.AllDense()}, nil
 }
 
+// With calls do with the single model that a location stands for.
+func With(ctx context.Context, location string, do func(*Model) error) error {
+	a, j, err := trained.OpenSingle(ctx, location)
+	if err != nil {
+		return err
+	}
+	m, err := Open(a, j)
+	if err == nil {
+		err = do(m)
+	}
+	return errors.Join(err, a.Close())
+}
+
 // Importances measures permutation importance: for each of n features it scores the records in which that one is shuffled, and
 // returns what judge makes of the score. rows are the model's, and atOnce features are measured at a time.
 func Importances[T any](ctx context.Context, m *Model, rows network.Weights, n, atOnce int, shuffled func(int) []*dataset.Batch, judge func(int, *Score) T) ([]T, error) {
@@ -57,13 +71,6 @@ func Importances[T any](ctx context.Context, m *Model, rows network.Weights, n, 
 	})
 }
 
-// Seen returns samples with the keys and weights that the model looks up: statistics take the place of values.
-func Seen(ctx context.Context, plan *embedding.Plan, from network.Weights, s embedding.Samples) (embedding.Samples, error) {
-	return plan.Resolve(s, func(table int, keys []shard.Key, values []float32) error {
-		return from.Pull(ctx, 0, []client.Rows{{Table: uint16(table), Width: embedding.CounterWidth, Keys: keys, Values: values}}, nil)
-	})
-}
-
 // Input returns what the model sees of samples: for every column, [n, fields*width].
 func Input(ctx context.Context, plan *embedding.Plan, from network.Weights, s embedding.Samples) ([][]float32, error) {
 	seen, _, tables, err := Occurrences(ctx, plan, from, s)
@@ -73,30 +80,45 @@ func Input(ctx context.Context, plan *embedding.Plan, from network.Weights, s em
 	return Columns(plan, seen, tables), nil
 }
 
-// Occurrences returns Seen of samples and, by table, the key of every occurrence and a copy of the row that it reads.
+// Occurrences returns samples as the model looks them up, with statistics in the place of values. By table, it also returns the
+// key of every occurrence and a copy of the row that it reads.
 func Occurrences(ctx context.Context, plan *embedding.Plan, from network.Weights, s embedding.Samples) (seen embedding.Samples, keys [][]shard.Key, tables []embedding.TableRows, err error) {
-	if seen, err = Seen(ctx, plan, from, s); err != nil {
+	seen, err = plan.Resolve(s, func(table int, keys []shard.Key, values []float32) error {
+		return from.Pull(ctx, 0, []client.Rows{{Table: uint16(table), Width: embedding.CounterWidth, Keys: keys, Values: values}}, nil)
+	})
+	if err != nil {
 		return seen, nil, nil, err
 	}
 	keys, tables = plan.Keys(nil, seen), make([]embedding.TableRows, len(plan.Tables))
-	for t := range tables {
-		width, of := plan.Tables[t].Width, &tables[t]
-		of.Values, of.Index = make([]float32, len(keys[t])*width), make([]int32, len(keys[t]))
-		for i := range of.Index {
-			of.Index[i] = int32(i)
+	return seen, keys, tables, ReadOccurrences(ctx, plan, from, seen, keys, tables)
+}
+
+// ReadOccurrences sets the rows of Occurrences, in the memory that the tables have.
+func ReadOccurrences(ctx context.Context, plan *embedding.Plan, from network.Weights, seen embedding.Samples, keys [][]shard.Key, tables []embedding.TableRows) error {
+	for t, of := range plan.Tables {
+		rows := &tables[t]
+		if err := PullEach(ctx, from, t, of.Width, keys[t], rows); err != nil {
+			return err
 		}
-		if err := from.Pull(ctx, 0, []client.Rows{{Table: uint16(t), Width: width, Keys: keys[t], Values: of.Values}}, nil); err != nil {
-			return seen, nil, nil, err
+		if len(of.Common) == 0 {
+			continue
 		}
-		if len(plan.Tables[t].Common) > 0 {
-			plan.ReadCommon(t, seen, *of, nil)
-			for i, row := range of.Index {
-				copy(of.Values[i*width:(i+1)*width], of.Values[int(row)*width:])
-				of.Index[i] = int32(i)
-			}
+		plan.ReadCommon(t, seen, *rows, nil)
+		for o, at := range rows.Index { // each occurrence needs a gradient of its own
+			copy(rows.Values[o*of.Width:][:of.Width], rows.Values[int(at)*of.Width:])
+			rows.Index[o] = int32(o)
 		}
 	}
-	return seen, keys, tables, nil
+	return nil
+}
+
+// PullEach reads a row of a table for each key, repeated or not, in the memory that rows has.
+func PullEach(ctx context.Context, from network.Weights, table, width int, keys []shard.Key, rows *embedding.TableRows) error {
+	rows.Values, rows.Index = network.Grow(rows.Values, len(keys)*width), network.Grow(rows.Index, len(keys))
+	for o := range rows.Index {
+		rows.Index[o] = int32(o)
+	}
+	return from.Pull(ctx, 0, []client.Rows{{Table: uint16(table), Width: width, Keys: keys, Values: rows.Values}}, nil)
 }
 
 // Columns puts the rows of Occurrences together.

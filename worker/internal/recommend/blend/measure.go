@@ -7,7 +7,6 @@ import (
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/internal/recommend/events"
 	"github.com/fathom-train/fathom/worker/internal/recommend/nearest"
 	"github.com/fathom-train/fathom/worker/report"
@@ -61,7 +60,8 @@ func (t *Trial) Fit(ctx context.Context, towers Towers) (*report.Recommender, er
 		return nil, err
 	}
 	d := t.job.Spec.Data
-	f := newFitted(d.Events)
+	prior := WeightsOf(d.Events)
+	f := &fitted{prior, [2]Blend{prior, prior}, d.Events.Continues}
 	f.fit(h.all, 0)
 	f.fit(h.carts, withCart)
 	r := &report.Recommender{K: d.Retrieval().K, Events: len(h.all), Last: t.check(h.last, f.crossed)}
@@ -150,11 +150,6 @@ type fitted struct {
 	final     Blend
 	crossed   [2]Blend
 	continues bool
-}
-
-func newFitted(e *job.Events) *fitted {
-	prior := WeightsOf(e)
-	return &fitted{prior, [2]Blend{prior, prior}, e.Continues}
 }
 
 // served makes the list that a server would.

@@ -76,8 +76,9 @@ type asking struct {
 	*Blender
 	job    *job.Job
 	step   events.Step
-	counts *events.Counts
 	towers Towers
+	// weights has that of each action.
+	weights []float32
 	// everything has all places of the catalog.
 	everything nearest.Set
 }
@@ -95,7 +96,7 @@ func (t *Trial) eachStep(ctx context.Context, towers Towers, steps []events.Step
 			return err
 		}
 		b := New(t.job.Spec.Data, counts, index, func(place int) string { return t.catalog.Cell(place, 0) })
-		if err := f(&asking{b, t.job, step, counts, towers, nearest.AllOf(index.Len())}); err != nil {
+		if err := f(&asking{b, t.job, step, towers, events.ActionWeights(counts.Actions, t.job.Spec.Data.Events), nearest.AllOf(index.Len())}); err != nil {
 			return err
 		}
 	}
@@ -105,7 +106,7 @@ func (t *Trial) eachStep(ctx context.Context, towers Towers, steps []events.Step
 // ask finds the candidates of the step's questions. If they were asked before, their histories now end where the step begins.
 func (a *asking) ask(before []question) ([]question, error) {
 	all := make([]question, a.step.Len())
-	weights, k := a.counts.Weights(a.job.Spec.Data.Events), a.job.Spec.Data.Retrieval().K
+	k := a.job.Spec.Data.Retrieval().K
 	guest := Query{K: k, Unseen: true, Among: a.chosen}
 	ofGuest := a.Candidates(guest)
 	popular := guest.Order(ofGuest, personal(Weights{}))
@@ -125,7 +126,7 @@ func (a *asking) ask(before []question) ([]question, error) {
 			}
 		}
 		var read []events.Event
-		all[i], read = a.questionOf(held, weights)
+		all[i], read = a.questionOf(held)
 		all[i].own = a.ownItems(read, popular, k)
 		all[i].guest, all[i].ofGuest = guest, ofGuest
 		open = append(open, &all[i])
@@ -213,13 +214,12 @@ func (a *asking) replay(ctx context.Context, all []question) error {
 		byTime[i] = &all[i]
 	}
 	slices.SortFunc(byTime, func(a, b *question) int { return cmp.Compare(a.choice[0].Time, b.choice[0].Time) })
-	weights := a.counts.Weights(a.job.Spec.Data.Events)
 	a.searchAgain(all)
 	for _, q := range byTime {
 		var sent []Choice
 		for ; len(stream) > 0 && stream[0].Time < q.choice[0].Time; stream = stream[1:] {
 			e := stream[0]
-			sent = append(sent, Choice{User: e.User, Item: a.ids.Key(a.counts.ID(e.Item)), Time: e.Time, Weight: min(1, weights[e.Action]) * float32(e.Users)})
+			sent = append(sent, Choice{User: e.User, Item: a.ids.Key(a.counts.ID(e.Item)), Time: e.Time, Weight: min(1, a.weights[e.Action]) * float32(e.Users)})
 		}
 		live.Add(sent)
 		a.answer(q, live)
@@ -228,18 +228,18 @@ func (a *asking) replay(ctx context.Context, all []question) error {
 }
 
 // questionOf also returns the events of the history that the model reads.
-func (a *asking) questionOf(held events.Query, weights []float32) (q question, read []events.Event) {
+func (a *asking) questionOf(held events.Query) (q question, read []events.Event) {
 	task, item, hidden := a.job.Spec.Data.Retrieval(), held.Choice[0].Item, map[int]bool{}
-	q = question{user: held.User, choice: held.Choice, right: a.Place(item), weight: events.Heaviest(held.Choice, weights), kind: report.FirstTime,
+	q = question{user: held.User, choice: held.Choice, right: a.Place(item), weight: events.Heaviest(held.Choice, a.weights), kind: report.FirstTime,
 		// Items without earlier events are misses: the catalog may list them only because they are about to be chosen.
 		Query: Query{K: task.K, Seen: task.Repeats, Unseen: true, Among: a.chosen, Allows: func(place int) bool { return !hidden[place] }}}
 	for _, e := range held.Choice {
 		q.actions = append(q.actions, a.counts.Actions[e.Action])
 	}
 	for _, e := range held.History {
-		if weights[e.Action] < 0 {
+		if a.weights[e.Action] < 0 {
 			hidden[a.Place(e.Item)] = true
-		} else if weights[e.Action] > 0 {
+		} else if a.weights[e.Action] > 0 {
 			read, q.History = append(read, e), append(q.History, e.Item)
 		}
 	}

@@ -31,9 +31,8 @@ func (t *Trial) newestEvents(ctx context.Context, c *events.Counts) (map[uint64]
 
 // askCarts asks again for at most n of the step's questions, now with other items of their baskets as a cart.
 func (a *asking) askCarts(asked []question, newest map[uint64][]events.Event, n int) (carts []question) {
-	weights := a.counts.Weights(a.job.Spec.Data.Events)
 	for _, q := range asked {
-		if q.Cart = a.cartOf(&q, newest[q.user], weights); len(q.Cart) > 0 {
+		if q.Cart = a.cartOf(&q, newest[q.user], a.weights); len(q.Cart) > 0 {
 			carts = append(carts, q)
 		}
 	}

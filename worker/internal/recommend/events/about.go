@@ -9,7 +9,6 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -35,14 +34,9 @@ func Revived(from, to About) string {
 	return fmt.Sprintf("this model may have the histories of users whom the other one had removed (%s): update it with spec.data.events.forget", show.Grouped(n))
 }
 
-// LoadAbout reads the log's time span and removed users from an artifact.
-func LoadAbout(ctx context.Context, of *artifact.About) (About, error) {
-	return (&Folder{Location: of.AttachedAt, Files: of.Attached}).About(ctx)
-}
-
 // About reads the log's time span and removed users from the folder, which may be nil.
 func (f *Folder) About(ctx context.Context) (a About, err error) {
-	if f == nil || !f.has(aboutFile) {
+	if f == nil || f.index(aboutFile) < 0 {
 		return a, nil
 	}
 	text, err := f.whole(ctx, aboutFile)

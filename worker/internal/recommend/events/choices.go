@@ -19,10 +19,8 @@ type choice struct {
 	earlier int
 }
 
-// Weights returns that of each action. See job.Events.Weight.
-func (c *Counts) Weights(e *job.Events) []float32 { return weightsOf(c.Actions, e) }
-
-func weightsOf(actions []string, e *job.Events) []float32 {
+// ActionWeights returns the weight of each of some actions. See job.Events.Weight.
+func ActionWeights(actions []string, e *job.Events) []float32 {
 	weights := make([]float32, len(actions))
 	for i, action := range actions {
 		weights[i] = e.Weight(action)

@@ -130,7 +130,7 @@ func (w *piece) count(ctx context.Context, step int) error {
 	// The counts of a step serve only its queries, which need the neighbors of their own histories.
 	wanted := slices.Repeat([]bool{name == CountsFile}, w.names.Len())
 	sampled := false
-	err := w.allUsers(ctx)(func(user uint64, history []Event) error {
+	err := w.allUsers(ctx, func(user uint64, history []Event) error {
 		first, l, before, credit := int32(len(links)), link{}, int64(math.MinInt64), float32(0)
 		_, choices := w.choices(user, history)
 		parts := make(map[int32]part, len(choices))

@@ -58,9 +58,9 @@ func (at *plan) divide(s *survey, e *job.Events, live *Span) error {
 	}
 	at.NewestQuotas = quotasOf(newest)
 	if text := at.Quotas.notice(s.Sample, s.Lines, heavyShare, "the events"); text != "" {
-		at.Folder.Notices = append(at.Folder.Notices, text)
+		at.tell("%s", text)
 	} else if text := at.NewestQuotas.notice(newest, s.Lines, 0.1, "the newest events"); text != "" {
-		at.Folder.Notices = append(at.Folder.Notices, text)
+		at.tell("%s", text)
 	}
 	newest = at.NewestQuotas.counted(at.Quotas.counted(newest))
 	early := slices.DeleteFunc(slices.Clone(all), func(m moment) bool { return !m.Earlier && at.Span.at(m.Time) >= at.Cut })
@@ -126,11 +126,4 @@ func (at *plan) periodTo(end int64, all []int64, each float64) period {
 		p.NeighborsFrom = all[n-1-kept]
 	}
 	return p
-}
-
-// sample decides which of so many newest choices are measured on.
-func (at *plan) sample(newest int64) {
-	if at.Sampled = math.MaxUint64; newest > at.Queries {
-		at.Sampled = math.MaxUint64 / uint64(newest) * uint64(at.Queries)
-	}
 }

@@ -98,7 +98,7 @@ func TestRecordsDependOnlyOnEarlierEvents(t *testing.T) {
 		t.Error("a log and its continuation have other records than the whole log")
 	}
 	_, without := records(t, earlier, []string{"spec.data.events.forget=[gone.csv]"}, lines[600:])
-	users := must(ParseUsers(must(without.whole(t.Context(), UsersFile)), must(without.counts(t.Context(), CountsFile))))
+	users := must(ParseUsers(must(without.whole(t.Context(), UsersFile)), must(without.Counts(t.Context(), CountsFile))))
 	if ids := dataset.IDsOf(job.Data{Rules: job.RulesDefault}); users.Len() != 29 || must(users.Find(ids.Key("u1"))) != nil || must(users.Find(ids.Key("u2"))) == nil {
 		t.Errorf("%d users are left, want all but u1", users.Len())
 	}
@@ -187,7 +187,7 @@ func TestCompanionsAreChosenAtOneTime(t *testing.T) {
 		t.Errorf("the counts before the held-out basket have the pairs %q", got)
 	}
 	_, updated := records(t, f, []string{"spec.data.events.actions={shown: 0}"}, []string{"y,a,1700000500,buy", "y,g,1700000500,buy"})
-	if got := pairs(must(updated.counts(t.Context(), CountsFile))); !slices.Equal(got, []string{"ab", "ag", "ba", "cf", "fc", "ga"}) {
+	if got := pairs(must(updated.Counts(t.Context(), CountsFile))); !slices.Equal(got, []string{"ab", "ag", "ba", "cf", "fc", "ga"}) {
 		t.Errorf("an update has the pairs %q", got)
 	}
 }
@@ -223,7 +223,7 @@ func TestAVisitToAnItemIsOneChoice(t *testing.T) {
 	for row, err := range dataset.Texts(t.Context(), d, []string{"item", d.Weight, job.HistoryItems}) {
 		got = append(got, strings.ReplaceAll(strings.Join(must(row, err), " "), `"`, ""))
 	}
-	for _, item := range itemsOf(must(f.counts(t.Context(), CountsFile))) {
+	for _, item := range itemsOf(must(f.Counts(t.Context(), CountsFile))) {
 		got = append(got, fmt.Sprint(item.ID, item.Total))
 	}
 	if slices.Sort(got); !slices.Equal(got, []string{"a 1 [a,a,d]", "a 5 []", "a2", "b0", "c0", "d 1 [a,a]", "d1"}) {

@@ -56,13 +56,14 @@ func (f *Folder) Served(e *job.Events) []artifact.File {
 	})
 }
 
-func (f *Folder) has(name string) bool {
-	return slices.ContainsFunc(f.Files, func(file artifact.File) bool { return file.Name == name })
+// index returns the place of a file in Files, or -1.
+func (f *Folder) index(name string) int {
+	return slices.IndexFunc(f.Files, func(file artifact.File) bool { return file.Name == name })
 }
 
 // read compares a file with its checksum, if use reads all of it.
 func (f *Folder) read(ctx context.Context, name string, use func(io.Reader) error) error {
-	i := slices.IndexFunc(f.Files, func(file artifact.File) bool { return file.Name == name })
+	i := f.index(name)
 	if i < 0 {
 		return inputError("the model has no histories (%s): continue from its checkpoint, working directory or model store", name)
 	}
@@ -74,22 +75,18 @@ func (f *Folder) whole(ctx context.Context, name string) (file []byte, err error
 	return file, err
 }
 
-func (f *Folder) counts(ctx context.Context, name string) (*Counts, error) {
-	return LoadCounts(ctx, &artifact.About{Attached: f.Files, AttachedAt: f.Location}, name)
-}
-
-// LoadCounts reads a file of counts.
-func LoadCounts(ctx context.Context, of *artifact.About, name string) (*Counts, error) {
-	i := slices.IndexFunc(of.Attached, func(file artifact.File) bool { return file.Name == name })
+// Counts reads a file of counts.
+func (f *Folder) Counts(ctx context.Context, name string) (*Counts, error) {
+	i := f.index(name)
 	if i < 0 {
 		return nil, errDamaged
 	}
-	file := of.Attached[i]
+	file := f.Files[i]
 	if limit := cmp.Or(machine.Memory(), math.MaxUint32); uint64(file.Bytes) > limit { // a damaged manifest may give any size
 		return nil, fmt.Errorf("%s should have %s bytes, and this process has %s of memory", name, show.Grouped(file.Bytes), show.Grouped(limit))
 	}
 	content := huge.Make[byte](int(file.Bytes))
-	err := file.Read(ctx, of.AttachedAt, func(r io.Reader) error {
+	err := file.Read(ctx, f.Location, func(r io.Reader) error {
 		for piece := range slices.Chunk(content, 256<<10) { // each is summed while it is in a cache
 			if _, err := io.ReadFull(r, piece); err != nil {
 				return err

@@ -43,7 +43,7 @@ type Step struct {
 
 // HeldOut returns the steps that have a query, the oldest first.
 func (f *Folder) HeldOut(ctx context.Context) (steps []Step, err error) {
-	names, err := f.counts(ctx, stepFile(0))
+	names, err := f.Counts(ctx, stepFile(0))
 	if err != nil {
 		return nil, err
 	}
@@ -96,9 +96,9 @@ func (s Step) Query(i int) (q Query, err error) {
 // Counts returns those from before the step, or with final those of the artifact.
 func (s Step) Counts(ctx context.Context, final bool) (*Counts, error) {
 	if final {
-		return s.folder.counts(ctx, CountsFile)
+		return s.folder.Counts(ctx, CountsFile)
 	}
-	return s.folder.counts(ctx, stepFile(s.number))
+	return s.folder.Counts(ctx, stepFile(s.number))
 }
 
 // Knows reports whether a model that was trained just before the step has an event.

@@ -6,6 +6,7 @@ import (
 	"encoding/gob"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/proto/job"
@@ -134,7 +135,10 @@ func (at *plan) takeSorted(s sorted, d job.Data) error {
 	u := at.Folder.Update
 	u.Events, u.Choices, u.Outside, u.Example = u.Events-s.Overlap.Known, s.Newest, s.Outside, s.Example
 	at.noteSorted(s, e)
-	at.sample(s.Newest)
+	at.Sampled = math.MaxUint64
+	if s.Newest > at.Queries {
+		at.Sampled = math.MaxUint64 / uint64(s.Newest) * uint64(at.Queries)
+	}
 	return nil
 }
 
@@ -177,8 +181,8 @@ func (p *Pass) Piece(ctx context.Context, work []byte) (found []byte, _ bool, er
 		return encode(result{Survey: s}), false, err
 	}
 	before := len(w.Folder.Files)
-	if w.names, err = w.Folder.counts(ctx, namesFile); err == nil {
-		w.keys, w.weights = w.names.keys(dataset.IDsOf(p.Job.Spec.Data)), w.names.Weights(p.Job.Spec.Data.Events)
+	if w.names, err = w.Folder.Counts(ctx, namesFile); err == nil {
+		w.keys, w.weights = w.names.keys(dataset.IDsOf(p.Job.Spec.Data)), ActionWeights(w.names.Actions, p.Job.Spec.Data.Events)
 	}
 	switch {
 	case err != nil:

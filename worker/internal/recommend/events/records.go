@@ -25,7 +25,8 @@ var rangeEvents int64 = 1 << 20
 // rangeEventsMax bounds the memory of sorting. Only a user with millions of events makes a range that large.
 const rangeEventsMax = 8 << 20
 
-func sortedOf(userRange int) string { return fmt.Sprint(scratch, "sorted-", userRange) }
+// sortedPrefix begins the names of the files with the histories of a range.
+const sortedPrefix = scratch + "sorted-"
 
 func (w *piece) createWith(ctx context.Context, name string, content []byte) error {
 	return w.Folder.create(ctx, name, func(to io.Writer) error { _, err := to.Write(content); return err })
@@ -68,22 +69,17 @@ func (w *piece) scatter(ctx context.Context) error {
 	return flush()
 }
 
-// users is a sequence of histories.
-type users func(f func(user uint64, history []Event) error) error
-
-// allUsers reads the sorted ranges in their order.
-func (w *piece) allUsers(ctx context.Context) users {
-	return func(f func(uint64, []Event) error) error {
-		for _, file := range w.Folder.Files {
-			if !strings.HasPrefix(file.Name, scratch+"sorted-") {
-				continue
-			}
-			if err := file.Read(ctx, w.Folder.Location, func(r io.Reader) error { return w.names.eachUser(r, f) }); err != nil {
-				return err
-			}
+// allUsers calls f with the histories of the sorted ranges, in their order.
+func (w *piece) allUsers(ctx context.Context, f func(user uint64, history []Event) error) error {
+	for _, file := range w.Folder.Files {
+		if !strings.HasPrefix(file.Name, sortedPrefix) {
+			continue
 		}
-		return nil
+		if err := file.Read(ctx, w.Folder.Location, func(r io.Reader) error { return w.names.eachUser(r, f) }); err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 // sort writes the histories and the records of a range.
@@ -104,7 +100,7 @@ func (w *piece) sort(ctx context.Context) error {
 		byUser[user] = w.arrange(user, byUser[user])
 		file = appendUser(file, user, byUser[user])
 	}
-	err = w.createWith(ctx, sortedOf(w.Number), file)
+	err = w.createWith(ctx, fmt.Sprint(sortedPrefix, w.Number), file)
 	for _, split := range []string{"train", job.SplitNewest} {
 		newest := split == job.SplitNewest
 		if err != nil || newest && w.sorted.Newest == 0 || !newest && (w.sorted.Early == 0 || w.Earlier != nil) {
@@ -229,7 +225,7 @@ func (w *piece) writeUsers(ctx context.Context) error {
 	var sample, stream, entry []byte
 	err := w.Folder.create(ctx, UsersFile, func(to io.Writer) error {
 		sample, stream = nil, nil
-		return w.allUsers(ctx)(func(user uint64, history []Event) error {
+		return w.allUsers(ctx, func(user uint64, history []Event) error {
 			_, choices := w.choices(user, history)
 			for _, c := range choices {
 				if c.Newest && user%w.Folder.streamShare() == 0 {

@@ -84,7 +84,7 @@ func (w *piece) each(ctx context.Context, found map[uint64]bool, f func(e eventl
 	if !earlier || w.Earlier == nil {
 		return t, err
 	}
-	was, err := w.Earlier.counts(ctx, CountsFile)
+	was, err := w.Earlier.Counts(ctx, CountsFile)
 	if err != nil {
 		return t, err
 	}
@@ -231,7 +231,7 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	}
 	// A job that one of the releases 0.4 to 0.8 has begun names its folder by the first parts of the digest.
 	first := fmt.Sprintf("%.16x", sum.Sum(nil))
-	fmt.Fprintln(sum, "fathom events 2", weightsOf(names.Actions, d.Events), removed)
+	fmt.Fprintln(sum, "fathom events 2", ActionWeights(names.Actions, d.Events), removed)
 	next := fmt.Sprintf("%.16x", sum.Sum(nil))
 	fmt.Fprintln(sum, "fathom events 3") // the counts have companions
 	if at.Folder.Digest = fmt.Sprintf("%.16x", sum.Sum(nil)); d.Events.Digest == first || d.Events.Digest == next {

@@ -22,7 +22,7 @@ func TestALogNeedsNoTime(t *testing.T) {
 	if share := float64(f.Update.Choices) / float64(len(want)); len(want) != len(counted) || share < 0.09 || share > 0.11 || len(f.Notices) > 0 {
 		t.Errorf("%d records, of which %.2f are held out, and the notices %q", len(want), share, f.Notices)
 	}
-	for _, item := range itemsOf(must(f.counts(t.Context(), CountsFile))) {
+	for _, item := range itemsOf(must(f.Counts(t.Context(), CountsFile))) {
 		if item.Recent != item.Total || item.Latest != item.Total {
 			t.Fatalf("the counts of an item fade: %+v", item.Popularity)
 		}
@@ -64,7 +64,7 @@ func TestAnUpdateKeepsTheTimeOfItsModel(t *testing.T) {
 	if !slices.Equal(got, want) || len(f.Notices) > 0 {
 		t.Errorf("the notices are %q, and the records %q", f.Notices, got)
 	}
-	if !must(f.counts(t.Context(), CountsFile)).Span.Timed() {
+	if !must(f.Counts(t.Context(), CountsFile)).Span.Timed() {
 		t.Error("the updated model has no time")
 	}
 }
