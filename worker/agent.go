@@ -224,7 +224,7 @@ func (a *Agent) obey(ctx context.Context, current *assignment, order *proto.Node
 		if current != nil {
 			current.cancel()
 			<-current.done
-			if w != nil && current.sameJob(w) {
+			if w != nil && w.GetJob() == current.order.GetJob() { // the data serve all runs of one submission
 				keep = current.release()
 			}
 			current.stop()
@@ -313,13 +313,12 @@ func (a *Agent) notify(notices []dataset.Notice) {
 
 // fail reports an error that ends the task.
 func (a *Agent) fail(err error) {
-	var input *dataset.InputError
 	// No other worker can mend wrong numbers, or what a shard or the coordinator has judged, such as two results for one lane.
 	answer := status.Convert(err)
 	fatal := errors.As(err, new(*network.NumericalError)) || len(answer.Details()) > 0 || answer.Code() == codes.InvalidArgument
 	a.log.Error("task failed", "error", err)
 	a.mu.Lock()
-	a.report.Failure = &proto.Failure{Message: err.Error(), Input: errors.As(err, &input), Local: !fatal}
+	a.report.Failure = &proto.Failure{Message: err.Error(), Input: errors.As(err, new(*dataset.InputError)), Local: !fatal}
 	a.report.Failure.Cause, a.report.Failure.File = causeOf(err)
 	a.mu.Unlock()
 	a.session.Poke()

@@ -58,11 +58,6 @@ func (a *Agent) start(ctx context.Context, order *proto.WorkerOrder, data *openD
 	return s
 }
 
-// sameJob reports whether the order belongs to the same submission of a job, so
-// that the open data can be used again. The run number changes when the job's
-// tables are rebuilt.
-func (s *assignment) sameJob(o *proto.WorkerOrder) bool { return s.order.GetJob() == o.GetJob() }
-
 // serves reports whether the running task is what the order asks for; only the
 // routes may differ.
 func (s *assignment) serves(o *proto.WorkerOrder) bool {
@@ -144,19 +139,7 @@ func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 	}
 	switch s.order.GetTask() {
 	case proto.Task_TASK_EVALUATE, proto.Task_TASK_SCORE, proto.Task_TASK_SURVEY:
-		work := s.evaluate
-		if s.order.GetTask() == proto.Task_TASK_SURVEY {
-			work = s.survey
-		} else if s.order.GetSplit() == job.SplitBlend && len(s.order.GetBlocks()) > 0 {
-			work = func(ctx context.Context, t *trainer.Trainer) error { return s.fitBlend(ctx, t, spec) }
-		} else if s.order.GetSplit() == job.SplitBlend {
-			return nil
-		}
-		for {
-			if err := work(ctx, t); err != nil || !s.repeats() {
-				return err
-			}
-		}
+		return s.measure(ctx, t, spec)
 	}
 	lanes := make([]int, len(s.order.GetLanes()))
 	for i, l := range s.order.GetLanes() {

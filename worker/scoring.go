@@ -12,9 +12,33 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/client"
+	"github.com/fathom-train/fathom/worker/internal/recommend/blend"
 	"github.com/fathom-train/fathom/worker/network"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
+
+// measure does an evaluation, a scoring or a survey, and repeats it as long as it is ordered again.
+func (s *assignment) measure(ctx context.Context, t *trainer.Trainer, j *job.Job) error {
+	for {
+		var err error
+		switch {
+		case s.order.GetTask() == proto.Task_TASK_SURVEY:
+			err = s.survey(ctx, t)
+		case s.order.GetSplit() != job.SplitBlend:
+			err = s.evaluate(ctx, t)
+		case len(s.order.GetBlocks()) > 0:
+			err = s.fitBlend(ctx, t, j)
+		default:
+			return nil
+		}
+		if err != nil && !errors.Is(err, client.ErrVersionGone) { // then it is over, and another order is on its way
+			return err
+		}
+		if !s.repeats() {
+			return nil
+		}
+	}
+}
 
 // evaluate scores the ordered blocks and delivers each as soon as it is done.
 func (s *assignment) evaluate(ctx context.Context, t *trainer.Trainer) error {
@@ -23,17 +47,12 @@ func (s *assignment) evaluate(ctx context.Context, t *trainer.Trainer) error {
 	if err != nil || len(blocks) == 0 {
 		return err
 	}
-	if s.order.GetTask() == proto.Task_TASK_EVALUATE {
-		err = t.EvaluateBlocks(ctx, s.order.GetSplit(), s.order.GetVersion(), blocks, func(i int, acc *eval.Accumulator) error {
-			return s.deliver(ctx, numbers[i], &proto.EvaluationBlock{Scores: acc.Append(nil)})
-		})
-	} else {
-		err = s.scoreCandidates(ctx, t, numbers, blocks)
+	if s.order.GetTask() != proto.Task_TASK_EVALUATE {
+		return s.scoreCandidates(ctx, t, numbers, blocks)
 	}
-	if errors.Is(err, client.ErrVersionGone) {
-		return nil // the evaluation is over, another order is on its way
-	}
-	return err
+	return t.EvaluateBlocks(ctx, s.order.GetSplit(), s.order.GetVersion(), blocks, func(i int, acc *eval.Accumulator) error {
+		return s.deliver(ctx, numbers[i], &proto.EvaluationBlock{Scores: acc.Append(nil)})
+	})
 }
 
 // rowsOf returns the rows of some blocks of the ordered split.
@@ -82,9 +101,6 @@ func (s *assignment) scoreCandidates(ctx context.Context, t *trainer.Trainer, nu
 func (s *assignment) survey(ctx context.Context, t *trainer.Trainer) error {
 	for _, b := range slices.Sorted(slices.Values(s.order.GetBlocks())) {
 		found, err := t.Survey(ctx, s.order.GetVersion(), int(b))
-		if errors.Is(err, client.ErrVersionGone) {
-			return nil // it is over
-		}
 		if err != nil {
 			return err
 		}
@@ -128,4 +144,21 @@ func fitting(texts [][]byte) int {
 		}
 	}
 	return len(texts)
+}
+
+// fitBlend delivers a report.Recommender.
+func (s *assignment) fitBlend(ctx context.Context, t *trainer.Trainer, j *job.Job) error {
+	trial, err := blend.NewTrial(ctx, j, s.data.events.Location)
+	if err != nil {
+		return err
+	}
+	found, err := trial.Fit(ctx, t.TowersAt(ctx, s.order.GetVersion()))
+	if err != nil {
+		return err
+	}
+	text, err := json.Marshal(found)
+	if err != nil {
+		return err
+	}
+	return s.deliver(ctx, 0, &proto.EvaluationBlock{Scores: text})
 }

@@ -55,7 +55,7 @@ type Details struct {
 type Scored struct {
 	*dataset.Batch
 	Predictions []float32
-	// Lookup has the batch's values and says which have rows. Add fills it in.
+	// Lookup has the batch's values and says which have rows.
 	Lookup *network.Lookup
 	// Other has the predictions of the other model, in the same layout.
 	Other []float64
@@ -90,16 +90,7 @@ func (e *Evaluation) Detail(d *Details) {
 	}
 }
 
-// Add takes in a batch that Unknown has just seen.
-func (e *Evaluation) Add(b Scored) error {
-	if e.Head.Plain {
-		e.Segments.Add(b.Predictions, b.Batch)
-	}
-	b.Lookup = e.Unknown.Last()
-	return e.AddDetails(b)
-}
-
-// AddDetails is the rest of Add, for a caller that uses Segments.Parts.
+// AddDetails takes in a batch, unless there are no Details. The functions of Segments.Parts must get it too.
 func (e *Evaluation) AddDetails(b Scored) error {
 	if e.Details == nil {
 		return nil

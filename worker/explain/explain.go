@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/fathom-train/fathom/compute/parallel"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/proto/control"
@@ -44,18 +46,18 @@ func Add(ctx context.Context, r *report.Result, j *job.Job, a *artifact.Artifact
 	if j.Spec.From != nil {
 		s.work = int64(r.Splits["train"])
 	}
-	segmented := beginSegments(ctx, r, a, trained, s)
+	var segments errgroup.Group
+	var undrawn error
+	if r.Calibration != nil && trained.Head().Plain {
+		var sample *dataset.Sample
+		if sample, undrawn = s.held(ctx, r.Calibration.Split); undrawn == nil { // only one goroutine may draw samples
+			segments.Go(func() error { return addSegments(ctx, r, a, trained, s, sample) })
+		}
+	}
 	measured := addImportance(ctx, r, a, trained, s)
-	err = cmp.Or(segmented(), measured, addLoggedOrder(ctx, r, trained.Spec.Data))
+	err = cmp.Or(undrawn, segments.Wait(), measured, addLoggedOrder(ctx, r, trained.Spec.Data))
 	r.Warnings = append(r.Warnings, newIDWarnings(r, j)...)
 	return errors.Join(err, data.Close())
-}
-
-// beside runs f on another goroutine. wait returns its error, any number of times.
-func beside(f func() error) (wait func() error) {
-	done := make(chan error, 1)
-	go func() { done <- f() }()
-	return sync.OnceValue(func() error { return <-done })
 }
 
 // samples draws from the data of a result.

@@ -39,7 +39,7 @@ const (
 type Segments struct {
 	Data  job.Data
 	Split string
-	// Unknown must see each batch before Add does.
+	// Unknown looks up the values of each batch.
 	Unknown   *network.Unknown
 	fields    []tallies
 	inventory dataset.Inventory
@@ -56,12 +56,8 @@ type tallies struct {
 	ofValue            []*eval.Means // scratch of add
 }
 
-// Add takes in the labelled records that have one value in a field.
-func (g *Segments) Add(scores []float32, b *dataset.Batch) {
-	g.Parts(1)[0](Scored{Batch: b, Predictions: scores, Lookup: g.Unknown.Last()})
-}
-
-// Parts divides Add by the fields into up to so many functions, which may run side by side. Each must get all batches in their order.
+// Parts returns up to so many functions, which take in the labelled records that have one value in a field. They divide the fields
+// among them, and may run side by side. Each must get all batches in their order.
 func (g *Segments) Parts(most int) (parts []func(Scored)) {
 	all := g.Unknown.Fields()
 	if g.fields == nil {
@@ -240,27 +236,7 @@ func (g *Segments) findTexts(ctx context.Context, d job.Data, columns []string, 
 	return true
 }
 
-// segmentedSplit returns the split on which the segments of a result are measured, or "" if it gets none.
-func segmentedSplit(r *report.Result, j *job.Job) string {
-	if r.Calibration == nil || !j.Head().Plain {
-		return ""
-	}
-	return r.Calibration.Split
-}
-
-// beginSegments adds the calibration by segment to a result, beside the caller. j is the job of the exported model.
-func beginSegments(ctx context.Context, r *report.Result, a *artifact.Artifact, j *job.Job, data *samples) (wait func() error) {
-	split := segmentedSplit(r, j)
-	if split == "" {
-		return func() error { return nil }
-	}
-	sample, err := data.held(ctx, split) // only one goroutine may draw samples
-	if err != nil {
-		return func() error { return err }
-	}
-	return beside(func() error { return addSegments(ctx, r, a, j, data, sample) })
-}
-
+// addSegments adds the calibration by segment to a result. j is the job of the exported model.
 func addSegments(ctx context.Context, r *report.Result, a *artifact.Artifact, j *job.Job, data *samples, sample *dataset.Sample) error {
 	split := r.Calibration.Split
 	parallel.SetThreads(runtime.GOMAXPROCS(0))

@@ -108,13 +108,9 @@ func slotOf(k shard.Key) uint64 { return (uint64(k) * 0x9e3779b97f4a7c15) >> 32 
 
 // enlarge doubles the table and enters the keys again.
 func (d *dedup) enlarge() {
-	n := 2 * len(d.slots)
-	if cap(d.slots) < n {
-		d.slots = make([]int32, n)
-	}
-	d.slots = d.slots[:n]
+	d.slots = Grow(d.slots, 2*len(d.slots))
 	clear(d.slots)
-	mask := uint64(n - 1)
+	mask := uint64(len(d.slots) - 1)
 	for i, k := range d.first[1:] {
 		at := slotOf(k) & mask
 		for d.slots[at] != 0 {

@@ -103,7 +103,12 @@ func (m *Unknown) Look(b *dataset.Batch, to *Lookup) error {
 		}
 		f := &to.fields[c.field]
 		f.setValues(c, &l.unique, known, b)
-		f.count(l.unique.Counts)
+		for at, n := range l.unique.Counts {
+			f.occurrences += int64(n)
+			if !f.Known[at] {
+				f.lack += int64(n)
+			}
+		}
 	}
 	return nil
 }
@@ -152,15 +157,5 @@ func (f *fieldLookup) setValues(c *column, unique *dedup, known []bool, b *datas
 			f.Keys = append(f.Keys, placeholder)
 		}
 		start = end
-	}
-}
-
-// count adds up how often each of the different keys occurs.
-func (f *fieldLookup) count(counts []uint32) {
-	for at, n := range counts {
-		f.occurrences += int64(n)
-		if !f.Known[at] {
-			f.lack += int64(n)
-		}
 	}
 }

@@ -26,6 +26,7 @@ func TestALookupFindsTheValuesWithoutARow(t *testing.T) {
 	}
 	r := rand.New(rand.NewPCG(1, 2))
 	of, lack := make([]int64, 3), make([]int64, 3)
+	l := new(Lookup)
 	for round := range 20 {
 		b := dataset.Batch{N: 1 + r.IntN(200), Fields: 3, Offsets: []int32{0}}
 		for entry := range b.N * b.Fields {
@@ -40,17 +41,18 @@ func TestALookupFindsTheValuesWithoutARow(t *testing.T) {
 			}
 			b.Offsets = append(b.Offsets, int32(len(b.Keys)))
 		}
-		if err := m.Add(&b); err != nil {
+		if err := m.Look(&b, l); err != nil {
 			t.Fatal(err)
 		}
+		m.Count(l)
 		for entry := range b.N * b.Fields {
 			record, field := entry/b.Fields, entry%b.Fields
 			k := b.Values(record, field)[0]
-			one, values := len(b.Values(record, field)) == 1, m.Last().Values(&b, field)
+			one, values := len(b.Values(record, field)) == 1, l.Values(&b, field)
 			if at := values.Only[record]; one != (at >= 0) || one && values.Keys[at] != k {
 				t.Fatalf("batch %d, record %d, field %d: the values are %v, and the place is %d", round, record, field, b.Values(record, field), at)
 			}
-			if want := field < 2 && k%2 == 1; m.Last().Lacks(field, record) != (one && want) || m.Lacks(field, k) != want {
+			if want := field < 2 && k%2 == 1; l.Lacks(field, record) != (one && want) || l.fields[field].lacks(k) != want {
 				t.Fatalf("batch %d, record %d, field %d: key %d lacks a row: want %t", round, record, field, k, want)
 			}
 		}
@@ -58,9 +60,4 @@ func TestALookupFindsTheValuesWithoutARow(t *testing.T) {
 	if !slices.Equal(m.of, of) || !slices.Equal(m.lack, lack) {
 		t.Errorf("%v of %v values lack a row, want %v of %v", m.lack, m.of, lack, of)
 	}
-}
-
-// Lacks reports whether a key that a field had in the last batch has no row.
-func (m *Unknown) Lacks(field int, k shard.Key) bool {
-	return m.last != nil && m.last.fields[field].lacks(k)
 }

@@ -43,7 +43,8 @@ func (o substitutes) open(s *Slot, _ [][]float32, _ bool) {
 		from := r.values[r.oov*r.width+off:][:width]
 		r.replaced = r.replaced[:0]
 		for u := range r.unique.Keys {
-			if to := r.seen[u*r.width+off:][:width]; u != r.oov && zero(to) {
+			to := r.seen[u*r.width+off:][:width]
+			if u != r.oov && !slices.ContainsFunc(to, func(x float32) bool { return x != 0 }) {
 				copy(to, from)
 				r.replaced = append(r.replaced, u)
 			}
@@ -70,8 +71,4 @@ func (o substitutes) gradient(s *Slot, _ [][]float32) {
 			kernel.Add(to, r.grads[u*r.width+off:][:width])
 		}
 	}
-}
-
-func zero(v []float32) bool {
-	return !slices.ContainsFunc(v, func(x float32) bool { return x != 0 })
 }

@@ -84,17 +84,17 @@ func (c *rowCache) add(owner int32, k shard.Key) int32 {
 	return added.row
 }
 
-// find sets the row of each key. Those from offsets[i] to offsets[i+1] belong to the owners [first, end) in turn.
-func (c *rowCache) find(index []int32, keys []shard.Key, offsets []int32, first, end int32) {
-	owner, o := first, offsets[0]
+// find sets the row of each key. Those from offsets[i] to offsets[i+1] belong to so many owners in turn.
+func (c *rowCache) find(index []int32, keys []shard.Key, offsets []int32, owners int32) {
+	owner, o := int32(0), offsets[0]
 	for _, next := range offsets[1:] {
 		for ; o < next; o++ {
 			if index[o] = c.slot(owner, keys[o]).row; index[o] == 0 {
 				index[o] = c.add(owner, keys[o])
 			}
 		}
-		if owner++; owner == end {
-			owner = first
+		if owner++; owner == owners {
+			owner = 0
 		}
 	}
 }
@@ -115,7 +115,7 @@ func (s *Scorer) gatherCached() {
 		s.decode(len(net.Plan.Tables)+i, r.values, keys)
 	}
 	s.index = Grow(s.index, len(data.Keys))
-	s.rows.find(s.index, data.Keys, data.Offsets, 0, int32(data.Fields))
+	s.rows.find(s.index, data.Keys, data.Offsets, int32(data.Fields))
 	net.weigh(&s.slot)
 	net.input = net.Plan.Room(net.input, s.slot.samples())
 	off := 0

@@ -33,13 +33,6 @@ func (r *tableRows) visible() []float32 {
 	return r.values
 }
 
-// showAll lets the model see the slot's rows as they are.
-func (s *Slot) showAll() {
-	for i := range s.tables {
-		s.tables[i].seen = s.tables[i].seen[:0]
-	}
-}
-
 // makeRoom gives a new slot its tables.
 func (net *Network) makeRoom(s *Slot) {
 	if n := len(net.Plan.Tables); s.rows == nil {
@@ -52,7 +45,7 @@ func (net *Network) makeRoom(s *Slot) {
 func (net *Network) Find(group ...*Slot) {
 	net.join(group)
 	s := group[0]
-	if net.Plan.Expands() || net.Plan.HasSequences() {
+	if net.Plan.Expands() {
 		parallel.For(len(group), laneThreads(group), func(_, i int) { net.expandSamples(group[i]) })
 	}
 	switch {
@@ -85,14 +78,6 @@ func (net *Network) Find(group ...*Slot) {
 	}
 }
 
-// expandSamples gives a slot the samples that the model sees, and the keys of their counters.
-func (net *Network) expandSamples(s *Slot) {
-	net.findCounters(s)
-	if net.lines != nil && s.Records.found != recalled && net.Plan.HasSequences() {
-		padEmpty(&s.Data)
-	}
-}
-
 func (s *Slot) samples() embedding.Samples {
 	return embedding.Samples{N: s.Data.N, Keys: s.Data.Keys, Weights: s.Data.Weights, Offsets: s.Data.Offsets, Events: s.statistics.events}
 }
@@ -111,11 +96,11 @@ func (s *Slot) Request() []client.Rows {
 // embedding rows.
 func (s *Slot) Gradients() []client.RowGradients {
 	s.pushed = s.pushed[:0]
-	for i := range s.tables {
-		r := &s.rows[i]
-		s.pushed = append(s.pushed, client.RowGradients{Table: uint16(i), Width: r.width, Keys: r.unique.Keys, Counts: r.unique.Counts, Values: r.grads})
+	for i := range s.rows {
+		if r := &s.rows[i]; i < len(s.tables) || len(r.grads) > 0 { // counters only if tally has set them
+			s.pushed = append(s.pushed, client.RowGradients{Table: uint16(i), Width: r.width, Keys: r.unique.Keys, Counts: r.unique.Counts, Values: r.grads})
+		}
 	}
-	s.pushed = s.statistics.pushed(s.pushed, len(s.tables))
 	return s.pushed
 }
 

@@ -131,7 +131,7 @@ func (s *Scorer) ScoreRows(ctx context.Context, data *dataset.Split, rows Range,
 		return fmt.Errorf("read rows %d to %d: %w", rows.Lo, rows.Hi, err)
 	}
 	scores, err := s.Score(ctx, &to.Records)
-	if n := notFinite(0); errors.As(err, &n) {
+	if n, ok := errors.AsType[notFinite](err); ok {
 		err = notFinite(rows.Lo) + n
 		if where, unknown := data.LocateRow(ctx, rows.Lo+int64(n)); unknown == nil {
 			err = fmt.Errorf("the score of %s is not a number: check the numeric fields for extreme values", where)

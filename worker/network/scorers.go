@@ -44,19 +44,14 @@ type Team struct{ scorers []*Scorer }
 // Team returns a Scorer for each thread that the caller should use. The first is s, which keeps the others for the next time.
 func (s *Scorer) Team() Team {
 	if s.team == nil {
-		s.team = make([]*Scorer, s.fitting())
+		bytes := s.net.scoringBytes(PieceRows, s.rows == nil)
+		for _, other := range s.others { // each thread has all members of an ensemble
+			bytes += other.net.scoringBytes(PieceRows, other.rows == nil)
+		}
+		s.team = make([]*Scorer, scorersThatFit(bytes))
 		s.team[0] = s
 	}
 	return Team{s.team[:min(len(s.team), parallel.Threads())]}
-}
-
-// fitting returns how many threads have room, each for all members of an ensemble.
-func (s *Scorer) fitting() int {
-	bytes := s.net.scoringBytes(PieceRows, s.rows == nil)
-	for _, other := range s.others {
-		bytes += other.net.scoringBytes(PieceRows, other.rows == nil)
-	}
-	return scorersThatFit(bytes)
 }
 
 // Threads returns their number.

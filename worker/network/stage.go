@@ -18,7 +18,9 @@ func (net *Network) Gather(s *Slot) { net.gather(s, false) }
 
 // gather fills the model's input with the values of the slot's rows.
 func (net *Network) gather(s *Slot, train bool) {
-	s.showAll()
+	for i := range s.tables { // without a stage, the model sees the rows as they are
+		s.tables[i].seen = s.tables[i].seen[:0]
+	}
 	for _, g := range net.ofRows {
 		g.open(s, nil, train)
 	}
@@ -38,5 +40,16 @@ func (net *Network) scatter(s *Slot) {
 	net.scatterRows(s)
 	for _, v := range slices.Backward(net.ofRows) {
 		v.gradient(s, nil)
+	}
+}
+
+// restGradients clears the input gradients of the fields that job.Job.RestingFields names.
+func (net *Network) restGradients() {
+	for _, field := range net.resting {
+		for c, column := range net.Plan.Columns {
+			for at := field * column.Width; at < len(net.dInput[c]); at += len(net.Plan.Fields) * column.Width {
+				clear(net.dInput[c][at:][:column.Width])
+			}
+		}
 	}
 }

@@ -1,9 +1,10 @@
 package network
 
 import (
+	"slices"
+
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -38,23 +39,23 @@ func (s *Slot) asRead() *dataset.Batch {
 	return &b
 }
 
-// findCounters expands the samples, and sets the counters that they read, without their values.
-func (net *Network) findCounters(s *Slot) {
-	if !net.Plan.Expands() {
-		return
-	}
-	if s.Records.found != recalled {
+// expandSamples gives a slot the samples that the model sees, and the counters that they read, without their values.
+func (net *Network) expandSamples(s *Slot) {
+	c, read := &s.statistics, s.Records.found != recalled
+	if read {
 		net.expand(s)
 	}
-	c := &s.statistics
 	for i := range c.counters {
 		var keys []shard.Key
-		if s.Records.found != recalled {
+		if read {
 			keys = c.keys[i]
 		}
 		r := &c.counters[i]
 		r.unique.Build(keys)
 		r.width, r.values = embedding.CounterWidth, Grow(r.values, len(r.unique.Keys)*embedding.CounterWidth)
+	}
+	if read && net.lines != nil && net.Plan.HasSequences() {
+		padEmpty(&s.Data)
 	}
 }
 
@@ -85,15 +86,9 @@ func (net *Network) tally(s *Slot) {
 	} else if s.Counts {
 		net.Plan.Tally(planned(c.counters), c.read, s.Data.Labels, s.Folds)
 	}
-	net.restCounters(c)
-}
-
-// pushed appends what tally has set; first is the id of the first counter table.
-func (c *statistics) pushed(dst []client.RowGradients, first int) []client.RowGradients {
-	for i := range c.counters {
-		if r := &c.counters[i]; len(r.grads) > 0 {
-			dst = append(dst, client.RowGradients{Table: uint16(first + i), Width: r.width, Keys: r.unique.Keys, Counts: r.unique.Counts, Values: r.grads})
+	for i := range c.counters { // resting fields count nothing
+		if slices.Contains(net.resting, net.Plan.Counters[i].Statistics[0].Field) {
+			clear(c.counters[i].grads)
 		}
 	}
-	return dst
 }

@@ -20,9 +20,6 @@ type Unknown struct {
 	fields   []job.Field
 	spec     embedding.Spec
 	of, lack []int64 // by field
-	// last is what was counted last, and own is the memory of Add.
-	last *Lookup
-	own  Lookup
 }
 
 // NewUnknown returns a counter for the model of a job. has tells which of some ascending keys have a
@@ -54,24 +51,21 @@ func Known(plan *embedding.Plan, has func(table int, keys []shard.Key) ([]bool, 
 
 // Add looks up the values of a batch, and counts them.
 func (m *Unknown) Add(b *dataset.Batch) error {
-	if err := m.Look(b, &m.own); err != nil {
+	var l Lookup
+	if err := m.Look(b, &l); err != nil {
 		return err
 	}
-	m.Count(&m.own)
+	m.Count(&l)
 	return nil
 }
 
 // Count counts the values of a batch that was looked up.
 func (m *Unknown) Count(l *Lookup) {
-	m.last = l
 	for i, f := range l.fields {
 		m.of[i] += f.occurrences
 		m.lack[i] += f.lack
 	}
 }
-
-// Last returns the Lookup of the last batch.
-func (m *Unknown) Last() *Lookup { return m.last }
 
 // Fields returns the fields of the model.
 func (m *Unknown) Fields() []job.Field { return m.fields }

@@ -23,10 +23,7 @@ const admittedMax = 1 << 22
 // they do between two orders. If they move on, a later order asks again.
 func (t *Trainer) askAdmitted(ctx context.Context, version uint64) error {
 	cache := t.runCache()
-	if cache == nil || !t.hasCounted(version) {
-		return nil
-	}
-	if cache.admitted.Load() != nil {
+	if cache == nil || !t.hasCounted(version) || cache.admitted.Load() != nil {
 		return nil
 	}
 	known := network.NewAdmitted(t.net.Plan)

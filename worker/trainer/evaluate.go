@@ -89,16 +89,67 @@ func (c *scan) predict(ctx context.Context, ranges []network.Range, head *model.
 		if at < 0 || c.split == job.SplitLearned { // its positions are no rows, and the metrics count such scores as invalid
 			return nil
 		}
-		where := c.locate(ctx, ranges[i].Lo+int64(at/head.Width))
+		row := ranges[i].Lo + int64(at/head.Width)
+		where, err := c.data.LocateRow(ctx, row)
+		if err != nil {
+			where = fmt.Sprintf("row %d of the %s split (%v)", row, c.split, err)
+		}
 		return fmt.Errorf("the score of %s is not a number at version %d: check the numeric fields for extreme values", where, c.version)
 	}, take)
 }
 
-// locate names a row of the split, and its record where that is known.
-func (c *scan) locate(ctx context.Context, row int64) string {
-	where, err := c.data.LocateRow(ctx, row)
-	if err != nil {
-		return fmt.Sprintf("row %d of the %s split (%v)", row, c.split, err)
+// rank is run for the ranks of a retrieval task. gather fills the input of a thread's network from a slot.
+func (c *scan) rank(ctx context.Context, ranges []network.Range, gather func(own *network.Network, s *network.Slot), take func(i int, p *scanned) error) error {
+	if len(ranges) == 0 {
+		return nil
 	}
-	return where
+	c.threads = min(c.threads, network.RankersMax)
+	if err := c.prepareRanker(ctx, ranges[0].Lo, gather); err != nil {
+		return err
+	}
+	return c.run(ctx, ranges, func(own *network.Network, _ int, p *scanned) error {
+		gather(own, p.Slot)
+		ranks, err := own.Rank(p.Slot, c.t.ranker)
+		p.numbers = append(p.numbers, ranks...)
+		return err
+	}, take)
+}
+
+// prepareRanker computes the vectors of the catalog, unless the Trainer has them for this version. A row of the split leads to the catalog.
+func (c *scan) prepareRanker(ctx context.Context, row int64, gather func(own *network.Network, s *network.Slot)) (err error) {
+	t := c.t
+	if t.ranker != nil && t.rankerVersion == c.version {
+		return nil
+	}
+	var first network.Slot
+	if err := c.read(ctx, &first, network.Range{Lo: row, Hi: row + 1}); err != nil {
+		return err
+	}
+	t.rankerVersion = c.version
+	t.ranker, err = network.NewRanker(ctx, t.cfg.Job, first.Data.Items, c.threads, func(ctx context.Context, thread int, b *dataset.Batch) ([]float32, error) {
+		own, err := t.network(thread)
+		if err != nil {
+			return nil, err
+		}
+		items := &network.Slot{Dense: c.dense, Data: *b}
+		if err := t.pullToScore(ctx, items, c.version, nil); err != nil {
+			return nil, err
+		}
+		gather(own, items)
+		return own.Towers(items)
+	})
+	return err
+}
+
+// TowersAt returns what runs the network of a retrieval task on batches, with the weights of a version.
+func (t *Trainer) TowersAt(ctx context.Context, version uint64) func(*dataset.Batch) ([]float32, error) {
+	dense := t.net.NewDense()
+	return func(b *dataset.Batch) ([]float32, error) {
+		s := &network.Slot{Dense: dense, Data: *b}
+		if err := t.pullToScore(ctx, s, version, dense); err != nil {
+			return nil, err
+		}
+		t.net.Gather(s)
+		return t.net.Towers(s)
+	}
 }

@@ -2,6 +2,7 @@ package trainer
 
 import (
 	"math/bits"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -27,11 +28,7 @@ type group struct {
 
 // begin gives a group the lanes of another step.
 func (g *group) begin(b *bundle, lanes []int) {
-	g.slots = g.slots[:cap(g.slots)]
-	for len(g.slots) < len(lanes) {
-		g.slots = append(g.slots, nil)
-	}
-	g.slots = g.slots[:len(lanes)]
+	g.slots = slices.Grow(g.slots[:0], len(lanes))[:len(lanes)] // with the slots that it has had
 	g.batches = g.batches[:0]
 	for i, lane := range lanes {
 		if g.slots[i] == nil {

@@ -40,7 +40,7 @@ func (t *Trainer) openScan(ctx context.Context, split string, version uint64) (*
 	return c, nil
 }
 
-func (c *scan) close() { c.t.giveDense(c.dense) }
+func (c *scan) close() { c.t.spare.Give(c.dense) }
 
 // scanned is a piece of a scan, with the numbers that were computed for it.
 type scanned struct {
