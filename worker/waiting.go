@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/ctxtime"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
@@ -89,4 +91,24 @@ func (a *Agent) reportOutage(why string, cause error) {
 	a.report.Outage = why
 	a.report.OtherData = errors.As(cause, &other)
 	a.report.SameFiles = other != nil && other.difference == ""
+}
+
+// orderedJob is the job of the last order. Every epoch brings two orders with the same text, and checking it takes longer than the
+// steps of a small epoch.
+type orderedJob struct {
+	text []byte
+	job  *job.Job
+}
+
+// parse returns the job of an order's text. The caller must not change it.
+func (o *orderedJob) parse(text []byte) (*job.Job, error) {
+	if o.job != nil && bytes.Equal(text, o.text) {
+		return o.job, nil
+	}
+	parsed, err := job.FromJSON(text)
+	if err != nil {
+		return nil, err
+	}
+	o.text, o.job = text, parsed
+	return parsed, nil
 }
