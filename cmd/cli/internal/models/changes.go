@@ -125,8 +125,8 @@ func withModels(ctx context.Context, model, dir string, whole func(dir string) (
 		if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 			return err
 		}
-		temporary, err := newfile.Mkdir(filepath.Dir(dir), "."+filepath.Base(dir)+".tmp-")
-		if err != nil {
+		var temporary string
+		if temporary, err = newfile.Mkdir(filepath.Dir(dir), "."+filepath.Base(dir)+".tmp-"); err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(temporary)) }()
