@@ -2,6 +2,7 @@ package drawn
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -61,9 +62,12 @@ func TestWritingOutAResolvedValueChangesNothing(t *testing.T) {
 			}
 		}
 		for _, some := range append(slices.Collect(slices.Chunk(sets, 1)), sets) {
-			// Any setting of the network's optimizer ends its sharing of a named optimizer, so the shared rate is written with it.
-			if open.LeavesOpen("train.dense_optimizer") && slices.ContainsFunc(some, func(set string) bool { return strings.HasPrefix(set, dense) }) {
-				some = append([]string{dense + ".learning_rate=" + want.Setting(dense+".learning_rate")}, some...)
+			// A named optimizer shares what is written with the network, until that has a setting of its own. So the network's
+			// rate and decay are written with any setting of either optimizer.
+			if open.LeavesOpen("train.dense_optimizer") && slices.ContainsFunc(some, func(set string) bool { return strings.Contains(set, "optimizer.") }) {
+				for _, path := range []string{dense + ".learning_rate", dense + ".weight_decay"} {
+					some = append([]string{path + "=" + cmp.Or(want.Setting(path), "0")}, some...)
+				}
 			}
 			if got := j.resolved(t, facts, some...); got.Digest() != want.Digest() {
 				t.Errorf("%v for %d records: %v changes %v", j.Sets, facts.Records, some, job.Differences(want, got))
