@@ -130,6 +130,7 @@ func newFile(t *testing.T, b *bucket, embedding string) {
 	must(t, os.WriteFile(valid, []byte(text), 0o600))
 	f.arrive(1, 0, ids)
 	f.submit(fmt.Sprintf(followedJob, f.days, sized(2000, 8192), cmp.Or(embedding, "{}")), "--follow", "--publish", f.store, "--keep-models", "2",
+		"--set", "spec.embedding.min_count=1", // or ids that occur once would get no rows
 		"--set", fmt.Sprintf("spec.data.valid=[%q]", valid))
 	f.logged("a model is published", 1)
 	f.serve = map[string]*process.Process{}

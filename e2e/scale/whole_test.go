@@ -42,7 +42,7 @@ func wholeRun(t *testing.T, dir string, records int, size int64, disturbed bool)
 	c := startCluster(t, s)
 	began := time.Now()
 	c.submit(criteoJob(b.url("data")), "--set", "spec.data.valid=[valid-*.parquet]", "--set", "spec.model={name: fm, embedding_dim: 4}",
-		"--set", "spec.train={epochs: 1}", "--set", fmt.Sprint("spec.cluster.replicas=", s.servers))
+		"--set", "spec.defaults=2", "--set", "spec.train={epochs: 1}", "--set", fmt.Sprint("spec.cluster.replicas=", s.servers))
 	c.until("training has begun", func() bool { return c.step() > 0 })
 	firstStep := time.Since(began)
 	var lines []string
