@@ -245,7 +245,7 @@ func (p *position) rows(split string) int64 {
 	return 0
 }
 
-// splitNamed returns one of some splits, or nil.
+// splitNamed returns the split with the name, or nil.
 func splitNamed(splits []*proto.SplitInfo, name string) *proto.SplitInfo {
 	return findFirst(splits, func(s *proto.SplitInfo) bool { return s.GetSplit() == name })
 }

@@ -122,7 +122,7 @@ func (g *Group) lastEntry() (index, term uint64, ok bool) {
 	return index, l.Term, true
 }
 
-// voters returns those of the log's newest configuration, which need not be committed.
+// voters returns the voting servers of the log's newest configuration, which need not be committed.
 func (g *Group) voters() []raft.Server {
 	servers := slices.Clone(g.raft.GetConfiguration().Configuration().Servers)
 	return slices.DeleteFunc(servers, func(s raft.Server) bool { return s.Suffrage != raft.Voter })

@@ -188,7 +188,8 @@ func counted(ctx context.Context, model string, place dataPlace, scratch string,
 		if err == nil {
 			_, err = artifact.Write(ctx, fullDir, about, src)
 		}
-		if src.perStep = float32(m.Job.Spec.Train.BatchSize) / float32(max(1, c.records)); err == nil {
+		src.perStep = float32(m.Job.Spec.Train.BatchSize) / float32(max(1, c.records))
+		if err == nil {
 			_, err = artifact.Write(ctx, frequenciesDir, artifact.About{}, src)
 		}
 		return err
@@ -254,7 +255,8 @@ func (s censusSource) Head(ctx context.Context) (artifact.Head, error) {
 	}
 	for i := range h.Schema.Tables {
 		t := &h.Schema.Tables[i]
-		if t.ID = uint16(i); s.perStep > 0 {
+		t.ID = uint16(i)
+		if s.perStep > 0 {
 			*t = pstable.Schema{ID: t.ID, Name: t.Name, Closed: true, Columns: []pstable.Column{{Name: "frequency", Width: 1}}}
 		}
 	}

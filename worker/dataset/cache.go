@@ -212,7 +212,7 @@ func (c *cache) getAll(ctx context.Context, units []*unit) ([]*block.Block, erro
 	return blocks, err
 }
 
-// cutIntoRuns divides the indexes of the units into at most so many runs. Each is in the order of the files, so that a
+// cutIntoRuns divides the indexes of the units into a bounded number of runs. Each is in the order of the files, so that a
 // reader goes on where it is. Siblings stay in one run, because two threads would both decode their records.
 func cutIntoRuns(units []*unit, most int) (runs [][]int) {
 	rest := numbering.UpTo(len(units))

@@ -34,7 +34,7 @@ func byName(files []File) map[string]File {
 	return all
 }
 
-// Names returns those of some files.
+// Names returns the names of the files.
 func Names(files []File) (names []string) {
 	for _, f := range files {
 		names = append(names, f.Name)
