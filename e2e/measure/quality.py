@@ -51,7 +51,8 @@ def origin() -> Result:
     """Name the processor, and the commit of this checkout, from which the binary should be built."""
     commit = subprocess.run(["git", "rev-parse", "--short=8", "HEAD"], cwd=ROOT, capture_output=True, text=True, check=False).stdout
     named = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
-    return {"commit": commit.strip() or "unknown", "processor": named[1] if named else platform.machine()}
+    processor = re.sub(r"\(R\)| Processor", "", named[1]) if named else platform.machine()
+    return {"commit": commit.strip() or "unknown", "processor": processor}
 
 
 def stored(file: Path = RESULTS) -> list[Result]:
