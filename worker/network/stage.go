@@ -19,7 +19,9 @@ func (net *Network) Gather(s *Slot) { net.gather(s, false) }
 // gather fills the model's input with the values of the slot's rows.
 func (net *Network) gather(s *Slot, train bool) {
 	for i := range s.tables { // without a stage, the model sees the rows as they are
-		s.tables[i].seen = s.tables[i].seen[:0]
+		if r := &s.tables[i]; len(r.seen) > 0 { // the lanes of a group have no stages, and only read their shared rows
+			r.seen = r.seen[:0]
+		}
 	}
 	for _, g := range net.ofRows {
 		g.open(s, nil, train)
