@@ -1,16 +1,10 @@
 package publish
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
-	"path"
-	"slices"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/follower"
@@ -134,125 +128,6 @@ func unjudged(j *job.Job, v *report.Verdict, failure error) string {
 		return "the store had no intact model when the gate ran"
 	}
 	return ""
-}
-
-// claim takes the next number of a store by writing a result there, because other jobs may publish at the same time.
-func claim(ctx context.Context, models string, r *report.Result, spent []string) (name string, err error) {
-	var text bytes.Buffer
-	if err := report.Write(&text, r); err != nil {
-		return "", err
-	}
-	for taken := true; taken && err == nil; { // each further turn follows another job's success
-		if name, err = nameFor(ctx, models, r, spent); err != nil {
-			break
-		}
-		file := name + "/" + report.ResultFile
-		err = checkpoint.Update(ctx, models, file, func(write func([]byte) error) error {
-			there, err := report.Read(ctx, checkpoint.Join(models, file))
-			if taken = err == nil && (there.Job != r.Job || there.ModelHash != r.ModelHash); errors.Is(err, fs.ErrNotExist) {
-				return write(text.Bytes())
-			}
-			return err
-		})
-	}
-	return name, err
-}
-
-// nameFor is the name that a model gets at a place: the next one, or the last one if that is of the same model and not spent.
-func nameFor(ctx context.Context, models string, r *report.Result, spent []string) (string, error) {
-	last, err := new(Publisher).Last(ctx, models)
-	if err != nil {
-		return "", err
-	}
-	there, err := report.Read(ctx, checkpoint.Join(models, modelName(last)+"/"+report.ResultFile))
-	switch {
-	case err == nil && there.Job == r.Job && there.ModelHash == r.ModelHash && !slices.Contains(spent, modelName(last)):
-		return modelName(last), nil
-	case err == nil || errors.Is(err, fs.ErrNotExist):
-		return modelName(last + 1), nil
-	}
-	return "", err
-}
-
-// prune deletes the old models that jobs have published, with the checkpoints that they have in the store.
-func (p *Publisher) prune(ctx context.Context, models string) error {
-	if p.keep == 0 {
-		return nil
-	}
-	old, err := unkept(ctx, models, p.keep)
-	if err != nil {
-		return err
-	}
-	for _, name := range old {
-		r, err := report.Read(ctx, checkpoint.Join(models, name+"/"+report.ResultFile))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // somebody else has put it there
-		}
-		if err != nil {
-			return err
-		}
-		location := ""
-		if c := r.Checkpoints; c != nil && c.Newest != nil {
-			location = c.Newest.Location
-		}
-		if needed, err := follower.Needed(ctx, name, location); err != nil {
-			return err
-		} else if needed {
-			continue // it goes with the next model
-		}
-		if err := remember(ctx, models, name, r); err != nil {
-			return err
-		}
-		err = checkpoint.With(ctx, models, func(b checkpoint.Bucket) error {
-			for _, run := range runsOf(ctx, b, location) {
-				if err := deleteRun(ctx, b, run); err != nil {
-					return err
-				}
-			}
-			return checkpoint.Delete(ctx, b, name)
-		})
-		if err != nil {
-			return fmt.Errorf("model %s: %w", name, err)
-		}
-	}
-	return nil
-}
-
-// runsOf returns the folders that a store has for a model's checkpoint: first that of the model before its final stage, if there is one.
-func runsOf(ctx context.Context, b checkpoint.Bucket, location string) (runs []string) {
-	if location == "" {
-		return nil
-	}
-	_, final := checkpoint.Split(location, 2)
-	if m, err := checkpoint.ReadManifest(ctx, b, trained.CheckpointsDir+"/"+final); err == nil && m.Measured != "" { // the store need not have it
-		_, measured := checkpoint.Split(m.Measured, 2)
-		runs = append(runs, path.Dir(measured))
-	}
-	return append(runs, path.Dir(final))
-}
-
-// deleteRun deletes the checkpoints of a run in a store, and its job.DataFolder unless a later job has the same.
-func deleteRun(ctx context.Context, b checkpoint.Bucket, run string) error {
-	all, err := checkpoint.List(ctx, b)
-	if err != nil {
-		return err
-	}
-	all = slices.DeleteFunc(all, func(e checkpoint.Entry) bool { return e.Manifest == nil })
-	slices.SortFunc(all, func(x, y checkpoint.Entry) int { return x.Manifest.Created.Compare(y.Manifest.Created) })
-	last := map[string]string{} // the run that has used a folder last
-	pinned := map[string]bool{} // the folders that a pinned checkpoint needs
-	for _, e := range all {
-		if j, err := job.FromJSON(e.Manifest.Spec); err == nil && j.DataFolder() != "" { // what cannot be read stays
-			last[j.DataFolder()] = e.Manifest.Job + "-" + e.Manifest.Run
-			pinned[j.DataFolder()] = pinned[j.DataFolder()] || e.Pinned
-		}
-	}
-	for folder, user := range last {
-		if user == run && !pinned[folder] {
-			err = errors.Join(err, checkpoint.Delete(ctx, b, trained.CheckpointsDir+"/"+folder))
-		}
-	}
-	return errors.Join(err, checkpoint.Delete(ctx, b, trained.CheckpointsDir+"/"+run))
 }
 
 // PublishRun is PublishJob for the model of a finished run, whose cluster is gone. With a label, the model gets that and does not

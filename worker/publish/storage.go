@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/follower"
@@ -69,32 +68,6 @@ func missing(d job.Data) error {
 	}
 	return nil
 }
-
-// Last is the largest number that a model at a location has for its name.
-func (*Publisher) Last(ctx context.Context, models string) (uint64, error) {
-	all, err := numbers(ctx, models)
-	return slices.Max(append(all, 0)), err
-}
-
-// numbers are those of the models at a location, ascending.
-func numbers(ctx context.Context, models string) (all []uint64, err error) {
-	err = checkpoint.With(ctx, models, func(b checkpoint.Bucket) error {
-		names, err := b.List(ctx, "")
-		for _, name := range names {
-			// The number of a withdrawn model is not used again, even if somebody deletes the model.
-			folder, _, _ := strings.Cut(strings.TrimPrefix(name, artifact.WithdrawnDir+"/"), "/")
-			if n, err := strconv.ParseUint(folder, 10, 64); err == nil {
-				all = append(all, n)
-			}
-		}
-		return err
-	})
-	slices.Sort(all)
-	return slices.Compact(all), err
-}
-
-// modelName is the folder of the model with a number.
-func modelName(number uint64) string { return fmt.Sprintf("%06d", number) }
 
 // Publish exports a checkpoint as the model of a name, unless it is there already, and lets the pointer to
 // the newest name it.
@@ -161,40 +134,4 @@ func withdrawLater(ctx context.Context, models, name string) error {
 		}
 	}
 	return nil
-}
-
-// unkept returns the numbered models to delete when the newest keep ones stay. Models in use stay as well. Withdrawn
-// and staged ones are counted separately, so that they never displace a good one.
-func unkept(ctx context.Context, models string, keep int) (old []string, err error) {
-	all, err := numbers(ctx, models)
-	if err != nil {
-		return nil, err
-	}
-	pinned, err := artifact.Pinned(ctx, models)
-	if err != nil {
-		return nil, err
-	}
-	var good, others int
-	for _, n := range slices.Backward(all) {
-		name := modelName(n)
-		instead, err := artifact.Replacement(ctx, models, name)
-		if err != nil {
-			return nil, err
-		}
-		staged, err := artifact.Staged(ctx, models, name)
-		if err != nil {
-			return nil, err
-		}
-		unused := instead != "" || staged
-		if (good >= keep || unused && others >= keep) && !slices.Contains(pinned, name) {
-			old = append(old, name)
-		}
-		if unused {
-			others++
-		} else {
-			good++
-		}
-	}
-	slices.Reverse(old)
-	return old, nil
 }
