@@ -21,6 +21,8 @@ type Gate struct {
 	ModelLogLossRise float64  `json:"model_log_loss_rise,omitempty"`
 	// AcceptLasting lets LastingPeriods in a row pass that fail in the same way, unless they look broken.
 	AcceptLasting *bool `json:"accept_lasting,omitempty"`
+	// TrustedColumns may be added to the job although they look like leaks.
+	TrustedColumns []string `json:"trusted_columns,omitempty"`
 }
 
 // The checks of the publishing gate.
@@ -32,6 +34,7 @@ const (
 	CheckUnknown      = "unknown"
 	CheckCardinality  = "cardinality"
 	CheckFileAUC      = "file_auc"
+	CheckLeak         = "leak"
 	CheckModelAUC     = "model_auc"
 	CheckModelLogLoss = "model_log_loss"
 	// The last two are about an event log.
@@ -39,7 +42,7 @@ const (
 	CheckLists = "lists"
 )
 
-var gateChecks = []string{CheckRecords, CheckLabelRate, CheckDuplicates, CheckMissing, CheckUnknown, CheckCardinality, CheckFileAUC, CheckModelAUC, CheckModelLogLoss, CheckTimes, CheckLists}
+var gateChecks = []string{CheckRecords, CheckLabelRate, CheckDuplicates, CheckMissing, CheckUnknown, CheckCardinality, CheckFileAUC, CheckLeak, CheckModelAUC, CheckModelLogLoss, CheckTimes, CheckLists}
 
 // Gated reports whether the publishing gate applies to the job. Generated data have no files to check.
 func (j *Job) Gated() bool {
@@ -95,9 +98,10 @@ var gateRules = func() map[string]rule {
 	return map[string]rule{
 		"spec.gate":         means("The thresholds of the [publishing gate](publishing-gate.md), which checks new files and models in updates. These settings do not affect the trained model. A threshold of 0 stands for its default.").byDefault("on, with the defaults below"),
 		"spec.gate.enabled": means("Set it to `false` to turn the gate off.").byDefault("`true`"),
-		"spec.gate.skip":    means("Checks to turn off: any of `records`, `label_rate`, `duplicates`, `missing`, `unknown`, `cardinality`, `file_auc`, `model_auc`, `model_log_loss`, `times` and `lists`.").byDefault("none"),
+		"spec.gate.skip":    means("Checks to turn off: any of `records`, `label_rate`, `duplicates`, `missing`, `unknown`, `cardinality`, `file_auc`, `leak`, `model_auc`, `model_log_loss`, `times` and `lists`.").byDefault("none"),
 
-		"spec.gate.accept_lasting": means("Accepts a [lasting change](publishing-gate.md#a-lasting-change): three periods in a row that differ from the recent ones, but resemble each other.").byDefault("`true` for a new follower, and otherwise `false`"),
+		"spec.gate.accept_lasting":  means("Accepts a [lasting change](publishing-gate.md#a-lasting-change): three periods in a row that differ from the recent ones, but resemble each other.").byDefault("`true` for a new follower, and otherwise `false`"),
+		"spec.gate.trusted_columns": means("Columns that may be [added to the job](init.md#a-field-that-is-added) although they look like leaks, because they have their values when a record is scored.").byDefault("none"),
 
 		"spec.gate.records_ratio":       threshold("The factor by which a period's number of records may lie outside the range of the recent periods.", 1e6, usual.RecordsRatio),
 		"spec.gate.label_rate_ratio":    threshold("The factor by which a period's share of positive labels, or of negative ones, the share of a class, or the mean of numeric labels may lie outside the range of the recent periods.", 1e6, usual.LabelRateRatio),

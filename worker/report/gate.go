@@ -70,6 +70,9 @@ type FileStats struct {
 	Cardinality map[string]float64 `json:"cardinality,omitempty"`
 	// Quartiles are, by numeric field, the lower and the upper quartile of the absolute values other than 0. Older records lack them.
 	Quartiles map[string][2]float64 `json:"quartiles,omitempty"`
+	// Explained is, by task and field, the share of the label's variation that the field alone explains. A job without tasks has the
+	// task "". It lacks constant fields, and labels of which one value is too rare. Older records lack it.
+	Explained map[string]map[string]float64 `json:"explained,omitempty"`
 	// AUC is that of the model before it was trained on the file.
 	AUC *float64 `json:"auc,omitempty"`
 	// Scores has all metrics of that model, such as its mean prediction, also if the labels are all equal. Older records lack it.
