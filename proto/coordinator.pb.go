@@ -338,9 +338,13 @@ type SubmitRequest struct {
 	// whose job is stored already succeeds without effect. 0: the coordinator draws it.
 	Run uint64 `protobuf:"fixed64,3,opt,name=run,proto3" json:"run,omitempty"`
 	// keep asks for a checkpoint of the trained model. The job is refused unless it or the coordinator has a place for one.
-	Keep          bool   `protobuf:"varint,4,opt,name=keep,proto3" json:"keep,omitempty"`
-	Publish       string `protobuf:"bytes,5,opt,name=publish,proto3" json:"publish,omitempty"` // the model store that the trained model goes to; empty: none
-	Trial         bool   `protobuf:"varint,6,opt,name=trial,proto3" json:"trial,omitempty"`    // the job is a trial of a tuning, whose model is needed only until the tuning has exported it
+	Keep    bool   `protobuf:"varint,4,opt,name=keep,proto3" json:"keep,omitempty"`
+	Publish string `protobuf:"bytes,5,opt,name=publish,proto3" json:"publish,omitempty"` // the model store that the trained model goes to; empty: none
+	Trial   bool   `protobuf:"varint,6,opt,name=trial,proto3" json:"trial,omitempty"`    // the job is a trial of a tuning, whose model is needed only until the tuning has exported it
+	// These apply with publish.
+	JobFile       []byte `protobuf:"bytes,20,opt,name=job_file,json=jobFile,proto3" json:"job_file,omitempty"`                 // the job as a file, which the store keeps beside the model for later updates
+	KeepModels    uint32 `protobuf:"varint,21,opt,name=keep_models,json=keepModels,proto3" json:"keep_models,omitempty"`       // how many models stay in the store; 0: as the coordinator's flag says
+	ForcePublish  bool   `protobuf:"varint,22,opt,name=force_publish,json=forcePublish,proto3" json:"force_publish,omitempty"` // the model is published even if it fails the publishing gate
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -413,6 +417,27 @@ func (x *SubmitRequest) GetPublish() string {
 func (x *SubmitRequest) GetTrial() bool {
 	if x != nil {
 		return x.Trial
+	}
+	return false
+}
+
+func (x *SubmitRequest) GetJobFile() []byte {
+	if x != nil {
+		return x.JobFile
+	}
+	return nil
+}
+
+func (x *SubmitRequest) GetKeepModels() uint32 {
+	if x != nil {
+		return x.KeepModels
+	}
+	return 0
+}
+
+func (x *SubmitRequest) GetForcePublish() bool {
+	if x != nil {
+		return x.ForcePublish
 	}
 	return false
 }
@@ -6504,14 +6529,18 @@ var File_proto_coordinator_proto protoreflect.FileDescriptor
 
 const file_proto_coordinator_proto_rawDesc = "" +
 	"\n" +
-	"\x17proto/coordinator.proto\x12\tfathom.v1\"\x93\x01\n" +
+	"\x17proto/coordinator.proto\x12\tfathom.v1\"\xf4\x01\n" +
 	"\rSubmitRequest\x12\x12\n" +
 	"\x04spec\x18\x01 \x01(\fR\x04spec\x12\x18\n" +
 	"\arestore\x18\x02 \x01(\tR\arestore\x12\x10\n" +
 	"\x03run\x18\x03 \x01(\x06R\x03run\x12\x12\n" +
 	"\x04keep\x18\x04 \x01(\bR\x04keep\x12\x18\n" +
 	"\apublish\x18\x05 \x01(\tR\apublish\x12\x14\n" +
-	"\x05trial\x18\x06 \x01(\bR\x05trial\"U\n" +
+	"\x05trial\x18\x06 \x01(\bR\x05trial\x12\x19\n" +
+	"\bjob_file\x18\x14 \x01(\fR\ajobFile\x12\x1f\n" +
+	"\vkeep_models\x18\x15 \x01(\rR\n" +
+	"keepModels\x12#\n" +
+	"\rforce_publish\x18\x16 \x01(\bR\fforcePublish\"U\n" +
 	"\vSubmitReply\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1a\n" +
 	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12\x18\n" +
