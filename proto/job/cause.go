@@ -4,6 +4,8 @@ package job
 const (
 	// CauseContent is a record or a file that cannot be understood.
 	CauseContent = "content"
+	// CauseSideTable is a side table that cannot be understood.
+	CauseSideTable = "side_table"
 	// CauseUnreachable is a file that cannot be found or opened.
 	CauseUnreachable = "unreachable"
 	// CauseTooFew is a split that is empty by chance or by the label delay, which more records will mend.

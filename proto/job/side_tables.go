@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -20,6 +21,17 @@ type SideTable struct {
 	Rename map[string]string `json:"rename,omitempty"`
 	// Digest is the SHA-256 of the table's copy: see Copies.
 	Digest string `json:"digest,omitempty"`
+	// Borrowed is set if the table is that of another model. It is no setting: see dataset.AsServed.
+	Borrowed *Borrowed `json:"-"`
+}
+
+// Borrowed says where the copy of another model's side table is.
+type Borrowed struct {
+	Copies Copies
+	// Number is the table's place in that model's job.
+	Number int
+	// Own has, by the name under which fields read a column of the table, the records' column whose values come first.
+	Own map[string]string
 }
 
 // JoinedOn returns the records' column with the keys.
@@ -32,8 +44,14 @@ func (t SideTable) NameOf(column string) string { return cmp.Or(t.Rename[column]
 // first step, with only the columns that the model reads, and every export copies them into the artifact.
 type Copies struct{ Location, Folder string }
 
-// ReadsCopy reports whether the i-th side table is read from its copy.
-func (d Data) ReadsCopy(i int) bool { return d.SideTables[i].Digest != "" && d.Copies.Location != "" }
+// CopyOf returns the copy of the i-th side table, as a file below a location. ok says whether the table is read from there.
+func (d Data) CopyOf(i int) (location, file string, ok bool) {
+	t, at := d.SideTables[i], d.Copies
+	if t.Borrowed != nil {
+		at, i = t.Borrowed.Copies, t.Borrowed.Number
+	}
+	return at.Location, path.Join(at.Folder, SideTableFile(i)), t.Digest != "" && at.Location != ""
+}
 
 // CopiesIn returns the Copies of a job whose checkpoints lie in dir. They are zero unless the job has side tables with digests.
 func (j *Job) CopiesIn(dir string) Copies {
@@ -49,6 +67,16 @@ func SideTableFile(i int) string { return fmt.Sprintf("side-table-%d.parquet", i
 // SideTablesOpen reports whether the job has a side table that no worker has copied yet.
 func (d Data) SideTablesOpen() bool {
 	return slices.ContainsFunc(d.SideTables, func(t SideTable) bool { return t.Digest == "" })
+}
+
+// TablesOtherThan returns the first file of each side table whose copy the data of another model do not have.
+func (d Data) TablesOtherThan(other Data) (files []string) {
+	for _, t := range d.SideTables {
+		if !slices.ContainsFunc(other.SideTables, func(known SideTable) bool { return known.Digest == t.Digest }) {
+			files = append(files, t.Files[0])
+		}
+	}
+	return files
 }
 
 // withTablesOf returns data that can also deliver the columns of another model. The copies have only this model's columns, so for

@@ -3,6 +3,7 @@ package dataset
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,17 +15,37 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/request"
 )
 
-// Lookups reads the side tables of a job for the records of a reader, and of the readers that are made from it.
-func Lookups(ctx context.Context, d job.Data, of *request.Values) (all []*request.Lookup, err error) {
+// SideTables are those of a job, in memory. They never change.
+type SideTables struct {
+	specs []job.SideTable
+	joins []source.Joined
+}
+
+// ReadSideTables reads those of a job, unless this process has them in memory.
+func ReadSideTables(ctx context.Context, d job.Data) (SideTables, error) {
 	joins, err := source.Joins(ctx, d)
-	for i, j := range joins {
+	return SideTables{d.SideTables, joins}, err
+}
+
+// Lookups is ReadSideTables and SideTables.Lookups.
+func Lookups(ctx context.Context, d job.Data, of *request.Values) ([]*request.Lookup, error) {
+	tables, err := ReadSideTables(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	return tables.Lookups(of)
+}
+
+// Lookups prepares the tables for the records of a reader, and of the readers that are made from it.
+func (t SideTables) Lookups(of *request.Values) (all []*request.Lookup, _ error) {
+	for i, j := range t.joins {
 		table, err := of.Prepare(j)
 		if err != nil {
-			return nil, &InputError{Msg: fmt.Sprintf("the side table %s: %v", d.SideTables[i].Files[0], err)}
+			return nil, &InputError{Msg: fmt.Sprintf("the side table %s: %v", t.specs[i].Files[0], err)}
 		}
 		all = append(all, table)
 	}
-	return all, err
+	return all, nil
 }
 
 // FromSideTable reports whether one of a job's side tables has a column.
@@ -36,18 +57,23 @@ func FromSideTable(ctx context.Context, d job.Data, column string) (bool, error)
 // CopySideTables reads the files of a job's side tables, and returns the copy of each: see job.Copies. It refuses a table that the model
 // could not be served with.
 func CopySideTables(ctx context.Context, d job.Data) (copies [][]byte, err error) {
+	defer func() {
+		if errors.As(err, new(*InputError)) && !errors.As(err, new(fault.Caused)) {
+			err = fault.Caused{Err: err, Cause: job.CauseSideTable}
+		}
+	}()
 	d.Copies = job.Copies{}
-	joins, err := source.Joins(ctx, d)
+	tables, err := ReadSideTables(ctx, d)
 	if err != nil {
 		return nil, err
 	}
 	values, err := request.NewValues(d.WithoutFits())
 	if err == nil {
-		_, err = Lookups(ctx, d, values)
+		_, err = tables.Lookups(values)
 	}
-	for i := 0; i < len(joins) && err == nil; i++ {
+	for i := 0; i < len(tables.joins) && err == nil; i++ {
 		var file bytes.Buffer
-		err = joins[i].WriteCopy(&file)
+		err = tables.joins[i].WriteCopy(&file)
 		copies = append(copies, file.Bytes())
 	}
 	return copies, err

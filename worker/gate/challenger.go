@@ -39,7 +39,8 @@ func compare(ctx context.Context, update *job.Job, retrained string) (c Comparis
 			e.Job = challenger.Job
 			e.setCurrent(champion)
 			d := asTest(challenger.Job.Spec.Data, update.Spec.Data.Train...)
-			d.Root = update.Spec.Data.Root
+			// The update continues from the winner with today's side tables, so both read those.
+			d.Root, d.Copies, champion.Job.Spec.Data.Copies = update.Spec.Data.Root, job.Copies{}, job.Copies{}
 			if window := update.Spec.Data.LabelDelay; window != nil && !window.Waits() { // the files repeat what both have learned
 				d.LabelDelay = update.Spec.Data.Checking(job.MaturedRecords).LabelDelay
 			}

@@ -21,13 +21,7 @@ func sizeBeside(share, size float64, n int64, perRecord float64) float64 {
 	return min(size, float64(n)*perRecord)
 }
 
-// differ reports whether the shares of two samples differ by more than chance.
-func differ(a, na, b, nb float64) bool {
-	pooled := (float64(a*na) + float64(b*nb)) / (na + nb)
-	return math.Abs(a-b) > sigmas*math.Sqrt(pooled*(1-pooled)*(1/na+1/nb))
-}
-
-// sharesDiffer is differ for one of so many shares, which may be those of a few records. It is the likelihood-ratio test.
+// sharesDiffer is change.Differ for one of so many shares, which may be those of a few records. It is the likelihood-ratio test.
 func sharesDiffer(a, b report.Estimate, shares int) bool {
 	entropy := func(p, n float64) float64 {
 		if p <= 0 || p >= 1 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/internal/change"
 	"github.com/fathom-train/fathom/worker/report"
 )
 
@@ -188,7 +189,7 @@ func (c checks) labelRate(m *measured, h history) {
 	beside := func(f, other report.FileStats) float64 {
 		return sizeBeside(f.LabelRate, rateSize(f), f.Records, rateSize(other)/float64(other.Records))
 	}
-	if (hi > lo*c.LabelRateRatio || 1-lo > (1-hi)*c.LabelRateRatio) && differ(m.LabelRate, beside(m.FileStats, nearest), nearest.LabelRate, beside(nearest, m.FileStats)) {
+	if (hi > lo*c.LabelRateRatio || 1-lo > (1-hi)*c.LabelRateRatio) && change.Differ(m.LabelRate, beside(m.FileStats, nearest), nearest.LabelRate, beside(nearest, m.FileStats)) {
 		c.fail(failure, "its label rate is %s, and that of recent days was %s", show.Percent(m.LabelRate), span(show.Percent(least.LabelRate), show.Percent(most.LabelRate)))
 	}
 }
@@ -205,7 +206,7 @@ func (c checks) duplicates(m *measured, h history) {
 		}
 	}
 	_, most, ok := h.extremes(func(f report.FileStats) (float64, bool) { return f.Duplicates, true })
-	if ok && m.Duplicates > most.Duplicates+c.DuplicatesRise && differ(m.Duplicates, float64(m.Records), most.Duplicates, float64(most.Records)) {
+	if ok && m.Duplicates > most.Duplicates+c.DuplicatesRise && change.Differ(m.Duplicates, float64(m.Records), most.Duplicates, float64(most.Records)) {
 		c.fail(failure, "%s of its records are duplicates, and at most %s were on recent days", show.Percent(m.Duplicates), show.Percent(most.Duplicates))
 	}
 }
@@ -213,7 +214,7 @@ func (c checks) duplicates(m *measured, h history) {
 func (c checks) missing(m *measured, h history, field string) {
 	_, most, ok := h.extremes(func(f report.FileStats) (v float64, ok bool) { v, ok = f.Missing[field]; return })
 	now, was := m.Missing[field], most.Missing[field]
-	if !ok || !dropped(1-now, 1-was, c.PresentDrop) || !differ(now, size(m.FileStats), was, size(most)) {
+	if !ok || !change.Dropped(1-now, 1-was, c.PresentDrop) || !change.Differ(now, size(m.FileStats), was, size(most)) {
 		return
 	}
 	failure := report.GateFailure{Check: job.CheckMissing, File: m.Name, Field: field}
@@ -234,7 +235,7 @@ func (c checks) unknown(m *measured, h history, field string) {
 	})
 	now, was := m.Unknown[field], most.Unknown[field]
 	// A value is known or not in all of its records, so the sample is as large as the number of values.
-	if ok && dropped(1-now, 1-was, c.KnownDrop) && now-was > sigmas*math.Sqrt(was*(1-was)/m.independent[field]) {
+	if ok && change.Dropped(1-now, 1-was, c.KnownDrop) && now-was > sigmas*math.Sqrt(was*(1-was)/m.independent[field]) {
 		c.fail(report.GateFailure{Check: job.CheckUnknown, File: m.Name, Field: field},
 			"%s of its values of %s are unknown to the model, and at most %s were on recent days", show.Percent(now), c.called(field), show.Percent(was))
 	}
@@ -291,9 +292,6 @@ func (h history) usualAUC() (usual float64, ok bool) {
 	slices.Sort(all)
 	return min(usual, all[(len(all)-1)/2]), true
 }
-
-// dropped reports whether a share has fallen by more than a fraction of what it was.
-func dropped(now, was, fraction float64) bool { return was-now > max(leastDrop, fraction*was) }
 
 func whole(v float64) string { return show.Grouped(int64(math.Round(v))) }
 

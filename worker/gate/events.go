@@ -8,6 +8,7 @@ import (
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/dataset/eventlog"
+	"github.com/fathom-train/fathom/worker/internal/change"
 	"github.com/fathom-train/fathom/worker/internal/recommend/blend"
 	"github.com/fathom-train/fathom/worker/internal/recommend/events"
 	"github.com/fathom-train/fathom/worker/report"
@@ -105,7 +106,7 @@ func (e *examination) checkLists(ctx context.Context) error {
 
 func (c checks) lists(found, reported report.LastStep) {
 	compare := func(whose string, is, was float64) {
-		if is < (1-listsDrop)*was && differ(is, float64(found.Events), was, float64(reported.Events)) {
+		if is < (1-listsDrop)*was && change.Differ(is, float64(found.Events), was, float64(reported.Events)) {
 			c.fail(report.GateFailure{Check: job.CheckLists}, "the finished model's lists for %s find %s of the newest events, and those of the report found %s",
 				whose, show.Percent(is), show.Percent(was))
 		}

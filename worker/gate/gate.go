@@ -105,6 +105,8 @@ type examination struct {
 	current, trained *probe.Model
 	// converged says that the new model has passed checkDivergence.
 	converged bool
+	// staleTables says that the current model ranks the new records far better with the new side tables than with its own.
+	staleTables bool
 	// shared are the tasks, and their classes, that both predict.
 	shared []job.Task
 	// history has the recent files, including those of this job that have passed.
@@ -167,7 +169,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 			return e.compareRetrained(ctx)
 		}
 		if e.log.job != nil {
-			if err := e.checkTimes(ctx); err != nil || e.log.few() {
+			if err := e.checkTimes(ctx); err != nil || e.log.few() && len(c.Job.Spec.Data.Catalog) == 0 {
 				return err
 			}
 		}
@@ -177,6 +179,9 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 				return fault.Input(fmt.Errorf("%s no longer has the model that the job continued from", from.Model))
 			}
 			e.history.modelAUC = cmp.Or(heldOutAUC(current), before.AUC)
+			if err := e.checkTables(ctx); err != nil || e.log.few() {
+				return err
+			}
 			if err := e.checkFiles(ctx, false); err != nil {
 				return err
 			}

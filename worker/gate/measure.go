@@ -150,6 +150,7 @@ func (e *examination) measure(ctx context.Context, of job.Data, p period, score 
 	if e.Accepts() {
 		beside.Go(func() { m.setDependent(raw, d) })
 	}
+	withNewTables := sample
 	if sample, err = e.readFor(ctx, by, d, "test", sample); sample == nil {
 		e.note(unfit)
 		return m, err
@@ -163,6 +164,18 @@ func (e *examination) measure(ctx context.Context, of job.Data, p period, score 
 	beside.Wait()
 	if err = cmp.Or(uncounted, err); err == nil && scores != nil {
 		m.setScores(scores)
+	}
+	if err != nil || scores == nil || !e.staleTables {
+		return m, err
+	}
+	// A model that lacks the day's keys cannot tell whether the day is sound. So only the history gets the scores that it has served.
+	if sample, err = e.readFor(ctx, withTables(by, d), d, "test", withNewTables); sample == nil {
+		return m, err
+	}
+	served := m.Scores
+	if scores, err = e.score(ctx, by, sample); err == nil {
+		m.setScores(scores)
+		m.Scores = served
 	}
 	return m, err
 }
@@ -193,25 +206,40 @@ func sampleAndClose(ctx context.Context, data *dataset.Set, split string) (*prob
 	return sample, errors.Join(err, data.Close())
 }
 
-// readFor returns the records of a sample as a model reads them, whose fields may be others than the job's. It
+// readFor returns the records of a sample as a model reads them in service, with its own fields and its own side tables. It
 // returns nil if the files do not have these fields any more, or if they give other records.
-func (e *examination) readFor(ctx context.Context, m *probe.Model, d job.Data, split string, sample *probe.Records) (*probe.Records, error) {
+func (e *examination) readFor(ctx context.Context, m *probe.Model, d job.Data, split string, sample *probe.Records) (_ *probe.Records, err error) {
 	was := m.Job.Spec.Data
-	if reflect.DeepEqual(was.Fields, d.Fields) && slices.Equal(was.Dense, d.Dense) && reflect.DeepEqual(was.WithoutFits().Retrieval(), d.WithoutFits().Retrieval()) {
+	as := d.ReadAs(was)
+	if hasOtherTables(m, d) {
+		if as, err = dataset.AsServed(ctx, d, was, false); err != nil {
+			return nil, err
+		}
+	} else if reflect.DeepEqual(was.Fields, d.Fields) && slices.Equal(was.Dense, d.Dense) && reflect.DeepEqual(was.WithoutFits().Retrieval(), d.WithoutFits().Retrieval()) {
 		return sample, nil
 	}
-	d.Shown = unread(featureColumns(was), d)                               // these must be there: a column that the job has given up is not an empty one
-	if d = d.ReadAs(was); was.Retrieval() != nil || d.Retrieval() != nil { // such a task names fields
-		d.Tasks, d.Label, d.PositiveLabel = was.Tasks, was.Label, was.PositiveLabel
+	if was.Retrieval() != nil || d.Retrieval() != nil { // such a task names fields
+		as.Tasks, as.Label, as.PositiveLabel = was.Tasks, was.Label, was.PositiveLabel
 	}
 	if len(d.Catalog) == 0 {
-		d.Catalog = was.Catalog
+		as.Catalog = was.Catalog
 	}
-	own, err := e.readSample(ctx, d, split)
-	if isInput(err) || err == nil && !sameLabels(own, sample) {
+	own, err := e.readRequiring(ctx, as, d, split)
+	if own == nil || !sameLabels(own, sample) {
+		return nil, err
+	}
+	return own, nil
+}
+
+// readRequiring reads a sample with other fields than those of d. It returns nil if the files lack one: a column that the job has
+// given up is not an empty one.
+func (e *examination) readRequiring(ctx context.Context, other, d job.Data, split string) (*probe.Records, error) {
+	other.Shown = unread(featureColumns(other), d)
+	sample, err := e.readSample(ctx, other, split)
+	if isInput(err) {
 		return nil, nil
 	}
-	return own, err
+	return sample, err
 }
 
 const unfit = "the checks that need the current model are skipped, because the new records do not fit its fields"

@@ -156,7 +156,7 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		// one by one. That score means nothing once the model has learned from a bad file.
 		part := slices.IndexFunc(files, func(f discovery.Arrived) bool { return f.Name == p.files[0] })
 		sound := measureOnly || len(e.verdict.Failures) == 0 && !slices.ContainsFunc(all, func(m *measured) bool { return m.failures != nil })
-		progressive := inOrder && part > 0 && len(p.files) == 1 && (sound || !e.Accepts())
+		progressive := inOrder && part > 0 && len(p.files) == 1 && (sound || !e.Accepts()) && (e.current == nil || !hasOtherTables(e.current, e.Job.Spec.Data))
 		m, err := e.measure(ctx, e.Job.Spec.Data, p, !progressive)
 		if isInput(err) {
 			e.failUnreadable(p, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/internal/change"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
@@ -26,16 +27,20 @@ func (e *examination) compareRetrained(ctx context.Context) error {
 		return err
 	}
 	before = cmp.Or(before, &record{})
-	if e.log.job != nil {
-		return e.compareRecommenders(ctx, before)
-	}
 	result, err := ResultOf(ctx, e.Replaces)
 	if err != nil {
 		return err
 	}
 	reported := result.HeldOutAUC() // before it trained on those records; 0: unknown
 	return e.withModel(ctx, e.Replaces, func(current *probe.Model) error {
-		if e.setCurrent(current); len(e.shared) == 0 {
+		e.setCurrent(current)
+		if err := e.checkTables(ctx); err != nil {
+			return err
+		}
+		if e.log.job != nil {
+			return e.compareRecommenders(ctx, before)
+		}
+		if len(e.shared) == 0 {
 			e.failIncomparable("it predicts other labels")
 			return nil
 		}
@@ -140,7 +145,7 @@ func (e *examination) compareWithReported(ctx context.Context, trained *probe.Mo
 	if min(was.AUC, reported)-now.AUC > max(e.ModelAUCDrop, chance) {
 		e.fail(report.GateFailure{Check: job.CheckModelAUC}, "the new model has an AUC of %.4f on the %s split, and the current one %.4f", now.AUC, split, was.AUC)
 	}
-	if reported-was.AUC > max(leastAUCDrop, chance, e.FileAUCDrop*(reported-0.5)) {
+	if !e.staleTables && reported-was.AUC > max(leastAUCDrop, chance, e.FileAUCDrop*(reported-0.5)) {
 		e.fail(report.GateFailure{Check: job.CheckFileAUC}, "the current model's AUC on the new %s split is %.4f, and was %.4f on its own data", split, was.AUC, reported)
 	}
 	return nil
@@ -209,7 +214,7 @@ func (e *examination) compareRecommenders(ctx context.Context, before *record) e
 
 // recalls fails a recommender that has lost most of the current one's recall, or most of its lead over the popular items.
 func (c checks) recalls(was, now recall) {
-	if now.Model >= was.Model || !differ(now.Model, float64(now.Events), was.Model, float64(was.Events)) {
+	if now.Model >= was.Model || !change.Differ(now.Model, float64(now.Events), was.Model, float64(was.Events)) {
 		return
 	}
 	kept, lead := 1-c.FileAUCDrop, was.Model-was.Popularity

@@ -1,29 +1,27 @@
 package gate
 
-// All numbers that decide a verdict, besides the settings in job.Gate and timespan.LastingPeriods. A check fails only if a difference is
-// both beyond its threshold and too large to be chance.
+import "github.com/fathom-train/fathom/worker/internal/change"
+
+// All numbers that decide a verdict, besides job.Gate, timespan.LastingPeriods and those of package change. A check fails only if a
+// difference is both beyond its threshold and too large to be chance.
 const (
 	// window is how many recent periods are the reference: two weeks of days.
 	window = 14
-	// sigmas is how many standard errors a difference must exceed. Chance does that once in 30,000 checks.
-	sigmas = 4
+	// sigmas is how many standard errors a difference must exceed.
+	sigmas = change.Sigmas
 	// dependentSigmas is lower, because small days need the power. Scrambled labels then seem to depend on a field about once in 200 times.
 	dependentSigmas = 2.5
 	// lostRatio is the factor by which a share of the labels changes if they are damaged.
 	lostRatio = 10
-	// leastDrop is the least change of a share that counts, so that fields which are nearly always missing or unknown raise no alarm.
-	leastDrop = 0.05
-	// leastAUCDrop does the same for a model that is only slightly better than guessing, and leastShareChange for rare classes.
+	// leastAUCDrop is the least change that counts for a model that is only slightly better than guessing, and leastShareChange for rare classes.
 	leastAUCDrop, leastShareChange = 0.07, 0.02
 	// guessing is the highest AUC that may count as no better than guessing.
 	guessing = 0.55
 	// noiseMax is the largest standard error of a metric that is worth keeping. It takes about eight records of a class.
 	noiseMax = 0.1
 
-	// unitRatio is the factor by which a quartile of a number's size must jump. That of a counter at most triples from one day to the next.
-	unitRatio = 4
-	// Quartiles take leastSizes numbers other than 0, with leastDistinct different values. A number that is set once a day has fewer.
-	leastSizes, leastDistinct = 50, 3
+	// leastSizes is how many numbers other than 0 the quartiles of a period take.
+	leastSizes = 50
 
 	// leastLabels is how many equal labels are suspicious when there is nothing to compare with.
 	leastLabels = 1000

@@ -1,13 +1,12 @@
 package gate
 
 import (
-	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
-	"github.com/fathom-train/fathom/compute/radix"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/change"
 	"github.com/fathom-train/fathom/worker/report"
 )
 
@@ -17,22 +16,10 @@ import (
 // setQuartiles measures the size of the numbers of each numeric field and dense input, and notes those that have left their fit.
 func (m *measured) setQuartiles(raw []*dataset.Batch, d job.Data) {
 	m.Quartiles, m.misfits = map[string][2]float64{}, map[string]string{}
-	var sizes []radix.Entry
 	for _, c := range dataset.NumberChecks(d, nil) {
 		numbers := slices.DeleteFunc(c.InSample(raw), func(x float32) bool { return x != x })
-		sizes = sizes[:0]
-		for i, x := range numbers {
-			if x != 0 {
-				sizes = append(sizes, radix.Entry{Key: uint64(radix.Of32(max(x, -x))), Place: int32(i)})
-			}
-		}
-		radix.Sort(sizes)
-		if len(sizes) < leastSizes {
-			continue
-		}
-		size := func(e radix.Entry) float64 { return math.Abs(float64(numbers[e.Place])) }
-		quartiles := [2]float64{size(sizes[len(sizes)/4]), size(sizes[len(sizes)*3/4])}
-		if len(slices.CompactFunc(sizes, func(a, b radix.Entry) bool { return a.Key == b.Key })) < leastDistinct {
+		quartiles, ok := change.Quartiles(numbers, leastSizes)
+		if !ok {
 			continue
 		}
 		if isLogarithm(d, c.Name) {
@@ -66,7 +53,7 @@ func (c checks) jump(m *measured, h history, field string) {
 	least, _, ok := h.extremes(quartile(0))
 	_, most, _ := h.extremes(quartile(1))
 	now, lo, hi := m.Quartiles[field], least.Quartiles[field][0], most.Quartiles[field][1]
-	if ok && (now[0]*unitRatio < lo || now[1] > hi*unitRatio) {
+	if ok && change.Jumped(now, [2]float64{lo, hi}) {
 		c.fail(report.GateFailure{Check: job.CheckUnknown, File: m.Name, Field: field},
 			"%s may have another unit: its typical size is %.4g to %.4g, and was %.4g to %.4g on recent days; %s", c.called(field), now[0], now[1], lo, hi, m.misfits[field])
 	}

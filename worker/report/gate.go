@@ -21,10 +21,11 @@ type Verdict struct {
 // Failed reports whether there is a verdict, and it is against the model.
 func (v *Verdict) Failed() bool { return v != nil && !v.Passed }
 
-// GateFailure is a check that failed. File is empty if it is about the model.
+// GateFailure is a check that failed. It is about a File, or about a Table, which is a side table or a catalog, or else about the model.
 type GateFailure struct {
 	Check  string `json:"check"`
 	File   string `json:"file,omitempty"`
+	Table  string `json:"table,omitempty"`
 	Field  string `json:"field,omitempty"`
 	Task   string `json:"task,omitempty"`
 	Reason string `json:"reason"`

@@ -33,6 +33,8 @@ type Options struct {
 	// Catalog names the files, globs, folders or URLs with the items that a two-tower model recommends. The model of an
 	// event log has its own, which this replaces. For a model with side tables, each element is a newer version of one of those.
 	Catalog []string
+	// ForceCatalog accepts files that look broken beside the rows in service, such as a table that has lost most of its rows.
+	ForceCatalog bool
 	// TableCache is a directory on a local disk. If it is set, the embedding tables are mapped from files there, so they need not
 	// fit into memory. Open builds the missing files, and reports that to slog's default logger. Processes may share the directory.
 	TableCache string
@@ -49,6 +51,8 @@ func Open(ctx context.Context, location string, options *Options) (*Model, error
 	if err != nil {
 		return nil, err
 	}
+	check := dataset.Replacement{Forced: options.ForceCatalog}
+	e.Replacing = func() dataset.Replacement { return check }
 	if err = ctx.Err(); err == nil && len(options.Catalog) > 0 {
 		err = replaceTables(ctx, e, options.Catalog)
 	}

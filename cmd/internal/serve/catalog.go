@@ -36,6 +36,31 @@ type readCatalog struct {
 	items *dataset.Catalog
 }
 
+// replacement is the check of the catalog's files. Any model may read their columns, as a ranker does.
+func (s *Server) replacement() dataset.Replacement {
+	r := dataset.Replacement{Forced: s.ForceCatalog}
+	for _, f := range s.models {
+		r.Readers = append(r.Readers, f.standing.Load().current.model.Data)
+	}
+	return r
+}
+
+// firstCatalog is loadCatalog for a new version. A broken export keeps no model out of service: a retrieval model begins with the
+// catalog in service, and any other keeps its own side tables. followCatalog then reports the files.
+func (f *followed) firstCatalog(ctx context.Context, v *version) error {
+	if last := f.lastRead.Load(); last != nil {
+		return f.loadCatalog(ctx, v, last.files)
+	}
+	files, _ := f.catalogFiles(ctx) // reading them reports what is wrong
+	if err := f.loadCatalog(ctx, v, files); !f.replaces || !looksBroken(err) {
+		return err
+	}
+	return nil
+}
+
+// looksBroken reports whether files could be read, but have failed their comparison with the rows in service.
+func looksBroken(err error) bool { return errors.As(err, new(dataset.TableFaults)) }
+
 // loadCatalog gives a version the items of some files, which were listed before.
 func (f *followed) loadCatalog(ctx context.Context, v *version, files []discovery.Arrived) error {
 	var err error

@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/serve/intake"
 	"github.com/fathom-train/fathom/coordinator/follower/caughtup"
 	"github.com/fathom-train/fathom/proto/ctxtime"
+	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 	"github.com/fathom-train/fathom/worker/trained"
 )
@@ -41,6 +42,8 @@ type followed struct {
 	queue    queue
 	// table has the catalog of a server without a retrieval model, in one of its models.
 	table *itemTable
+	// replacing is for engine.Model.Replacing.
+	replacing func() dataset.Replacement
 	// replaces says that the files of the catalog are newer versions of the model's side tables.
 	replaces bool
 	events   *intake.Intake // nil: it takes none
@@ -73,6 +76,7 @@ func (s *Server) open(ctx context.Context, from Source) (*followed, error) {
 	}
 	f := &followed{name: from.Name, store: &store{location: r.Model, pointer: r.Pointer, versions: s.Versions}, logs: s.LogRequests != "", keep: s.LogKeep, catalog: s.Catalog, cache: s.TableCache, log: s.Log, metrics: s.metrics}
 	f.text = engine.CatalogText{Decimal: s.Decimal, Encoding: s.Encoding}
+	f.replacing = s.replacement
 	f.queue.places = processors
 	f.standing.Store(&standing{labels: map[string]*version{}, local: map[string]ref{}, refused: map[string]refusal{}})
 	w, err := f.store.read(ctx, f.standing.Load())

@@ -70,10 +70,12 @@ func (s *Server) replaceSideTables(ctx context.Context) error {
 		files, _ := f.catalogFiles(ctx) // reading them reports what is wrong
 		for _, v := range f.standing.Load().all() {
 			others, err := v.model.ReplaceSideTables(ctx, f.catalog)
-			if err != nil {
+			if looksBroken(err) { // a restart in a bad night must not end the service
+				f.noteCatalog(err)
+			} else if err != nil {
 				return err
 			}
-			v.catalogFiles = files
+			v.catalogFiles, v.catalogError = files, err
 			unused = slices.DeleteFunc(unused, func(pattern string) bool { return !slices.Contains(others, pattern) })
 		}
 	}
@@ -97,8 +99,12 @@ func (f *followed) items() *engine.Catalog {
 // loadTable reads some files, which were listed before.
 func (f *followed) loadTable(ctx context.Context, files []discovery.Arrived) error {
 	items, err := f.standing.Load().current.model.ReadItems(ctx, f.catalog, f.text)
-	if old := f.items(); err == nil && old != nil && old.Columns[0] != items.Columns[0] {
+	switch old := f.items(); {
+	case err != nil || old == nil:
+	case old.Columns[0] != items.Columns[0]:
 		err = fmt.Errorf("its first column is now %q, but requests name their items in %q: put that first, or restart the server", items.Columns[0], old.Columns[0])
+	default:
+		err = f.replacing().OfCatalog(f.catalog[0], old.Catalog, items.Catalog).Err()
 	}
 	if err == nil {
 		f.table.items.Store(items)

@@ -53,6 +53,8 @@ type Config struct {
 	Wait bool
 	// Catalog names the files with the items. They are read again whenever they change.
 	Catalog []string
+	// ForceCatalog loads them without a comparison with the rows in service.
+	ForceCatalog bool
 	// Decimal is their decimal separator, or empty for that of training.
 	Decimal string
 	// Encoding is their character encoding, or empty for the default.
@@ -145,6 +147,9 @@ func New(ctx context.Context, c Config) (s *Server, err error) {
 	}
 	if c.Decimal != "" && (len(c.Catalog) == 0 || c.Decimal != "." && c.Decimal != ",") {
 		return s, fault.Input(errors.New("--decimal is a point or a comma, and needs --catalog: requests always have decimal points"))
+	}
+	if c.ForceCatalog && len(c.Catalog) == 0 {
+		return s, fault.Input(errors.New("--force-catalog needs --catalog"))
 	}
 	if c.Encoding != "" && len(c.Catalog) == 0 {
 		return s, fault.Input(errors.New("--encoding needs --catalog: requests are always UTF-8"))

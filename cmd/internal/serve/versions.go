@@ -202,14 +202,14 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 		}
 	}
 	v := &version{ref: r, model: m}
+	m.Replacing = f.replacing
 	m.Accept(f.keep)
 	m.Accept(m.Data.FixedColumns())                     // a strict request may have them, and the next training needs them in the log
 	for i := 0; i < len(m.Data.Logged) && f.logs; i++ { // tomorrow's job trains the full model
 		m.Accept([]string{m.Data.Logged[i].Name})
 	}
 	if err = m.Try(ctx); err == nil && (len(f.catalog) > 0 && m.Head.Retrieval != nil || f.replaces) {
-		files, _ := f.catalogFiles(ctx) // reading them reports what is wrong
-		err = f.loadCatalog(ctx, v, files)
+		err = f.firstCatalog(ctx, v)
 	}
 	if err == nil && m.Data.Events != nil {
 		err = f.noteRemovals(ctx, m)

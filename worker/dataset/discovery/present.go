@@ -30,7 +30,7 @@ type fileSetting struct {
 func namedFiles(d job.Data) []fileSetting {
 	all := []fileSetting{{schema.SplitNames[0], d.Train}, {schema.SplitNames[1], d.Valid}, {schema.SplitNames[2], d.Test}, {"catalog", d.Catalog}}
 	for i, t := range d.SideTables {
-		if !d.ReadsCopy(i) {
+		if _, _, copied := d.CopyOf(i); !copied {
 			all = append(all, fileSetting{source.SideTableSetting(i), t.Files})
 		}
 	}

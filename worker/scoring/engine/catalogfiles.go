@@ -30,6 +30,9 @@ func (m *Model) LoadCatalog(ctx context.Context, root string, files []string, te
 		if items, err = m.listCatalog(ctx, root, files, text); err != nil {
 			return err
 		}
+		if err := m.checkCatalog(files, items); err != nil {
+			return err
+		}
 	case items == nil:
 		m.Catalog = nil
 		return fault.Input(errors.New("only the model of an event log has its own items: name them with --catalog FILE"))
@@ -50,7 +53,7 @@ func (m *Model) ReplaceCatalog(ctx context.Context, files []string, text Catalog
 	if err != nil {
 		return err
 	}
-	return m.replaceCatalog(ctx, items)
+	return m.replaceCatalog(ctx, files, items)
 }
 
 // ShareCatalog is ReplaceCatalog for files that another version has read. It reads them again only if the versions differ in how they do.
@@ -60,24 +63,42 @@ func (m *Model) ShareCatalog(ctx context.Context, read *dataset.Catalog, files [
 		return err
 	}
 	items, err := read.Again(ctx, d)
+	if err == nil && !items.SameMemory(&read.Grid) { // the files may have changed since
+		err = m.Replacement().OfCatalog(files[0], read, items).Err()
+	}
 	if err != nil {
 		return err
 	}
-	return m.replaceCatalog(ctx, items)
+	return m.replaceCatalog(ctx, files, items)
 }
 
-func (m *Model) replaceCatalog(ctx context.Context, items *dataset.Catalog) error {
+func (m *Model) replaceCatalog(ctx context.Context, files []string, items *dataset.Catalog) error {
+	if err := m.checkCatalog(files, items); err != nil {
+		return err
+	}
 	c, err := m.newCatalog(ctx, items)
 	if err != nil {
 		return err
 	}
-	if old := m.replaced.Load(); old == nil {
+	if m.replaced.Load() == nil {
 		m.Catalog = nil
-	} else if c.Warning() != "" && old.Warning() == "" {
-		return fault.Input(errors.New(c.Warning()))
 	}
 	m.replaced.Store(c)
 	return nil
+}
+
+// checkCatalog compares the items of some files with those in service. The first files are compared with the artifact's items, if it
+// has any, and may select few of those, such as today's stock.
+func (m *Model) checkCatalog(files []string, items *dataset.Catalog) error {
+	check := m.Replacement()
+	if old := m.replaced.Load(); old != nil {
+		return check.OfCatalog(files[0], old.Catalog, items).Err()
+	}
+	if m.own == nil {
+		return nil
+	}
+	check.Selects = true
+	return check.OfCatalog(files[0], m.own, items).Err()
 }
 
 // ReadItems reads a catalog for a model without towers. Its first column has the ids. It can describe items, but not find any.

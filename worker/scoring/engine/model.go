@@ -35,6 +35,8 @@ type Model struct {
 	Version string
 	// Patient lets any number of requests wait for a scorer until their contexts end, so that none gets ErrBusy.
 	Patient bool
+	// Replacing returns the check of a table that is to replace one in service. If it is nil, the check has its defaults.
+	Replacing func() dataset.Replacement
 	// Done, if set, is called when a request is closed that was read completely, whether it got scores or not.
 	Done func(*Request)
 
@@ -56,8 +58,10 @@ type Model struct {
 	// replaced is the catalog since ReplaceCatalog.
 	replaced atomic.Pointer[Catalog]
 	// sideTables are the side tables in service. carried keeps those of the artifact in memory, because its files may be deleted.
-	carried    []*request.Lookup
+	carried    dataset.SideTables
 	sideTables atomic.Pointer[[]*request.Lookup]
+	// inService has the rows of sideTables. Only ReplaceSideTables uses it.
+	inService dataset.SideTables
 	// sources has what Sources returns.
 	sources map[string][]string
 	// users is a reference count: one for the opener, and one for each open request.

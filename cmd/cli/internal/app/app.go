@@ -53,6 +53,9 @@ func ParentOf(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command 
 	return cmd
 }
 
+// ForceCatalogHelp describes --force-catalog.
+const ForceCatalogHelp = "accept the files of --catalog even if they look broken beside the rows that they replace, as when most rows are gone"
+
 // ModelHelp describes a flag that names a model.
 const ModelHelp = "path or URL of an artifact, a model store, or the working directory of a run or tuning"
 

@@ -30,7 +30,7 @@ type predictFlags struct {
 	reading                               app.ReadFlags
 	values                                valueFlags
 	allowEmpty                            []string
-	escapeFormulas, explain               bool
+	escapeFormulas, explain, forceCatalog bool
 	// compares says that a second model may be the one to read a file of --catalog.
 	compares bool
 }
@@ -92,6 +92,11 @@ see docs/scaling.md. The outputs of parts 0 to N-1 have all records, in their or
 
 func (f *predictFlags) addCatalog(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.tables, "catalog", nil, "`FILE`, glob, folder or URL with a newer version of one of the model's side tables (repeatable; default: the tables of its training)")
+	f.addForceCatalog(cmd)
+}
+
+func (f *predictFlags) addForceCatalog(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.forceCatalog, "force-catalog", false, app.ForceCatalogHelp)
 }
 
 func (f *predictFlags) addEscapeFormulas(cmd *cobra.Command) {
@@ -217,6 +222,7 @@ func (f *predictFlags) data(ctx context.Context, d job.Data) (_ job.Data, split 
 	if d.Root, err = bucket.Absolute(f.root); err != nil {
 		return d, "", err
 	}
+	own := d
 	if len(f.tables) > 0 {
 		var unused []string
 		if d, unused, err = dataset.WithNewerTables(ctx, d, f.tables); err != nil {
@@ -240,7 +246,11 @@ func (f *predictFlags) data(ctx context.Context, d job.Data) (_ job.Data, split 
 		d, err = dataset.Fit(ctx, d)
 		d.Quotes, d.Decimal = cmp.Or(f.reading.Quotes, d.Quotes), cmp.Or(f.reading.Decimal, d.Decimal)
 	}
-	return d, "test", err
+	if err != nil || len(f.tables) == 0 {
+		return d, "test", err
+	}
+	faults, err := dataset.Replacement{Forced: f.forceCatalog, Readers: []job.Data{own}}.OfData(ctx, own, d)
+	return d, "test", cmp.Or(err, faults.Err())
 }
 
 // backgroundData describes the files of --background, or is nil.

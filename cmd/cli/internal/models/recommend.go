@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/serve"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -63,6 +64,7 @@ docs/retrieval.md.`,
 	flags := cmd.Flags()
 	flags.StringVar(&f.model, "model", "", "the two-tower model: "+app.ModelHelp)
 	flags.StringArrayVar(&f.catalog, "catalog", nil, "file, glob, folder or URL with the items (repeatable)")
+	f.addForceCatalog(cmd)
 	flags.StringArrayVar(&f.files, "data", nil, "file, glob, folder or URL with the users, or - for the standard input; repeatable, and more files may follow as arguments")
 	flags.IntVarP(&f.query.K, "top", "k", 10, "how many items each user gets")
 	flags.StringSliceVar(&f.query.Exclude, "exclude", nil, "ids of items that nobody gets")
@@ -130,6 +132,7 @@ func (f *recommendFlags) write(ctx context.Context, r *predict.Retrieval, to *bu
 		defer release() // read only
 	}
 	text := engine.CatalogText{Delimiter: f.reading.Delimiter, Quotes: f.reading.Quotes, Decimal: f.reading.Decimal, Encoding: f.reading.Encoding}
+	r.Model.Replacing = func() dataset.Replacement { return dataset.Replacement{Forced: f.forceCatalog} }
 	if err := cmp.Or(residentOf(ctx), &resident{}).loadCatalog(ctx, r.Model, r.Data.Root, f.catalog, text); err != nil {
 		return err
 	}

@@ -150,7 +150,7 @@ func openKept[M io.Closer](ctx context.Context, open func(context.Context, strin
 func (r *resident) loadCatalog(ctx context.Context, m *engine.Model, root string, files []string, text engine.CatalogText) error {
 	state := ""
 	if info, err := os.Stat(append(files, "")[0]); err == nil && len(files) == 1 && filepath.IsAbs(files[0]) && info.Mode().IsRegular() {
-		state = fmt.Sprintf("%p %s %d %s %q", m, files[0], info.Size(), info.ModTime(), text)
+		state = fmt.Sprintf("%p %s %d %s %q %t", m, files[0], info.Size(), info.ModTime(), text, m.Replacement().Forced)
 	}
 	if state == "" || state != r.catalog {
 		if err := m.LoadCatalog(ctx, root, files, text); err != nil {

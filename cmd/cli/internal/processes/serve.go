@@ -107,6 +107,7 @@ Without --credentials or --plain, only localhost can connect. See docs/serving.m
 	cmd.Flags().StringVar(&cfg.Decimal, "decimal", "", "decimal separator of a csv or tsv catalog: . or ,")
 	cmd.Flags().StringVar(&cfg.Encoding, "encoding", "", "encoding of a text catalog, such as windows-1252")
 	cmd.Flags().StringArrayVar(&cfg.Catalog, "catalog", nil, "file, glob, folder or URL with the items to recommend, or whose columns a request for scores may leave out, such as a newer side table; it is read again whenever it changes (repeatable)")
+	cmd.Flags().BoolVar(&cfg.ForceCatalog, "force-catalog", false, app.ForceCatalogHelp)
 	cmd.Flags().StringVar(&cfg.Events.Folder, "events", "", "take labelled records at POST /v1/feedback, or events at POST /v1/events, and keep them in this directory or URL, which servers and a follower share (docs/guides/feedback.md)")
 	cmd.Flags().StringVar(&cfg.Events.Redis, "events-redis", "", "also pass events to other servers at once, through Redis or Valkey at this URL; $"+intake.PasswordEnv+" may have its password")
 	cmd.Flags().DurationVar(&cfg.Events.Flush, "events-flush", intake.Defaults.Flush, "longest wait for the file of events that are not sent as durable, which is what a crash can lose")

@@ -18,15 +18,16 @@ import (
 // joining is a Joined for the record batches of one file.
 type joining struct {
 	Joined
-	// number is the table's place in the job, and key the batch's column with the keys.
+	// number is the table's place in the job, and key the batch's column with the keys, or -1 if the file has none.
 	number, key int
 	columns     []joinedColumn
 }
 
 // joinedColumn is a column of the record batch that a side table has.
 type joinedColumn struct {
-	// to is its place in the batch, and from its place in the table.
-	to, from int
+	// to is its place in the batch, and from its place in the table. own is the place of the records' own values, which is another
+	// than to only for a job.Borrowed table.
+	to, from, own int
 	// stored says that the file has the column too, or lists it in its first lines. The record's own value then comes first.
 	stored bool
 	// numbers and separator say how the model reads its values.
@@ -50,11 +51,21 @@ func planJoins(f *File, d job.Data, s *schema.Schema) (_ *schema.Schema, all []j
 		return nil, nil, err
 	}
 	read := append([]string{s.Label}, s.Columns...)
+	place := func(column string) int {
+		if at := schema.ColumnIndex(read, column); at >= 0 {
+			return at
+		}
+		read = append(read, column)
+		return len(read) - 1
+	}
 	for number, join := range slices.Backward(f.joins) { // a table's key may come from an earlier table
-		j := joining{Joined: join, number: number}
+		j := joining{Joined: join, number: number, key: -1}
 		for to, name := range read {
 			if (to > 0 || s.Unlabelled) && name != "" && schema.HasColumn(join.Names, name) {
-				c := joinedColumn{to: to, stored: schema.HasColumn(own, name), numbers: s.ReadsNumbers(name)}
+				c := joinedColumn{to: to, own: to, stored: schema.HasColumn(own, name), numbers: s.ReadsNumbers(name)}
+				if column, borrowed := join.own[name]; borrowed && schema.HasColumn(own, column) {
+					c.own, c.stored = place(column), true
+				}
 				if c.from, err = schema.FindColumn(join.Names, name); err != nil {
 					return nil, nil, f.Bad("the side table with the key %q: %v", join.Columns[0], err)
 				}
@@ -63,14 +74,15 @@ func planJoins(f *File, d job.Data, s *schema.Schema) (_ *schema.Schema, all []j
 			}
 		}
 		bare.joins = f.joins[:number]
-		if len(j.columns) == 0 || j.storesAll() && !schema.HasColumn(withJoined(bare, own), join.On) {
+		keyless := j.storesAll() && !schema.HasColumn(withJoined(bare, own), join.On)
+		if len(j.columns) == 0 || keyless && join.own == nil {
 			continue
 		}
-		if j.key, err = schema.FindColumn(read, join.On); err != nil {
-			j.key, read = len(read), append(read, join.On)
+		if !keyless {
+			j.key = place(join.On)
 		}
 		for _, c := range j.columns {
-			if !c.stored && d.Format != job.FormatJSONL { // any line of JSON may have any member
+			if (!c.stored || c.own != c.to) && d.Format != job.FormatJSONL { // any line of JSON may have any member
 				f.joined = append(f.joined, read[c.to])
 			}
 		}
@@ -102,17 +114,25 @@ func withJoins(src Source, s *schema.Schema, joins []joining) Source {
 	}
 	p.joins = joins
 	if dialect := jsonOf(p); dialect != nil {
+		read := append([]string{s.Label}, s.Columns...)
 		for _, j := range joins {
 			for _, c := range j.columns {
-				dialect.letLack(append([]string{s.Label}, s.Columns...)[c.to])
+				dialect.letLack(read[c.to])
+				dialect.letLack(read[c.own])
 			}
 		}
 	}
 	return p
 }
 
-// fill gives the records the values of their rows. A column that the file cannot have is nil before.
-func (j *joining) fill(columns []arrow.Array) cells.Matches {
+// fill gives the records the values of their rows. own has the columns before any join, with nil for those that the file cannot have.
+func (j *joining) fill(columns, own []arrow.Array) cells.Matches {
+	if j.key < 0 {
+		for _, c := range j.columns {
+			columns[c.to] = own[c.own]
+		}
+		return cells.Matches{Table: j.number}
+	}
 	keys := columns[j.key]
 	keyText := cellText(keys, false)
 	rows, found := make([]int32, keys.Len()), cells.Matches{Table: j.number}
@@ -127,7 +147,7 @@ func (j *joining) fill(columns []arrow.Array) cells.Matches {
 		}
 	}
 	for _, c := range j.columns {
-		columns[c.to] = j.merged(c, columns[c.to], rows)
+		columns[c.to] = j.merged(c, own[c.own], rows)
 	}
 	return found
 }

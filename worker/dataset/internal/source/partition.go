@@ -216,9 +216,9 @@ func (p *partitioned) Load(ctx context.Context, u *Unit, consume func(*cells.Rec
 				columns[i] = constant(one, int(r.Rec.NumRows()))
 			}
 		}
-		whole := new(cells.Records)
+		whole, own := new(cells.Records), slices.Clone(columns)
 		for _, j := range p.joins {
-			whole.Matches = append(whole.Matches, j.fill(columns))
+			whole.Matches = append(whole.Matches, j.fill(columns, own))
 		}
 		whole.Rec = cells.Record(columns, int(r.Rec.NumRows()))
 		for _, f := range r.Broken {

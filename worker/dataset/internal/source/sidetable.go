@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"math"
-	"path"
 	"runtime"
 	"slices"
 	"sync"
@@ -53,6 +52,9 @@ func (t *SideTable) Rows(n int, key func(record int) string) []int {
 	return rows
 }
 
+// IDs returns what tells the table's keys and values apart.
+func (t *SideTable) IDs() IDs { return t.ids }
+
 // HasLists reports whether the cells of a column are lists.
 func (t *SideTable) HasLists(column int) bool { return t.lists[column] }
 
@@ -63,6 +65,8 @@ type Joined struct {
 	// the records have the key already.
 	On    string
 	Names []string
+	// own is job.Borrowed.Own, or nil.
+	own map[string]string
 }
 
 // Joins reads the side tables of a job, unless this process has them in memory.
@@ -74,6 +78,9 @@ func Joins(ctx context.Context, d job.Data) (all []Joined, err error) {
 			return nil, fmt.Errorf("the side table %s: %w", show.Clip(spec.Files[0], 200), err)
 		}
 		j := Joined{SideTable: t, On: spec.JoinedOn(), Names: make([]string, len(t.Columns))}
+		if spec.Borrowed != nil {
+			j.own = spec.Borrowed.Own
+		}
 		for c := 1; c < len(t.Columns); c++ {
 			j.Names[c] = spec.NameOf(t.Columns[c])
 			if other, twice := given[j.Names[c]]; twice {
@@ -105,10 +112,11 @@ func loadSideTable(ctx context.Context, d job.Data, i int) (_ *SideTable, err er
 	patterns, name := r.spec.Files, fmt.Sprint(d.Rules, d.Missing)
 	in := QuietFiles()
 	defer in.Close() // read only
-	setting, copied := SideTableSetting(i), d.ReadsCopy(i)
+	setting := SideTableSetting(i)
+	location, file, copied := d.CopyOf(i)
 	if copied {
-		r.data = job.Data{Rules: d.Rules, Missing: d.Missing, Root: d.Copies.Location, Format: job.FormatParquet}
-		patterns, name = []string{path.Join(d.Copies.Folder, job.SideTableFile(i))}, name+r.spec.Digest
+		r.data = job.Data{Rules: d.Rules, Missing: d.Missing, Root: location, Format: job.FormatParquet}
+		patterns, name = []string{file}, name+r.spec.Digest
 	} else {
 		found, err := Find(ctx, in, r.data, setting, patterns)
 		if err != nil {
