@@ -107,6 +107,6 @@ func tellCaughtUp(ctx context.Context, a *app.App, f *proto.Follower, j *job.Job
 		lines = append(lines, fmt.Sprintf("and %s more", show.Grouped(more)))
 	}
 	where := "--workdir " + text.Shell(shownPath(dir))
-	lines = append(lines, fmt.Sprintf("repair or delete them, or decide with fathom follow retry %s FILE or fathom follow leave-out %[1]s FILE", where))
+	lines = append(lines, fmt.Sprintf("repair what is at fault, or decide with fathom follow retry %s FILE or fathom follow leave-out %[1]s FILE", where))
 	return app.WithExitCode(errors.New(strings.Join(lines, "\n")), app.ExitGate)
 }

@@ -25,6 +25,7 @@ const (
 // arrivals is what the last look for files has found.
 type arrivals struct {
 	settling chain.Settling
+	tables   tableFiles
 	// next is when the next look is due.
 	next time.Time
 	// all has the files that are there, and settled those of them that no longer grow.
@@ -59,6 +60,10 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 	if err != nil {
 		return fmt.Errorf("look for new files: %w", err)
 	}
+	tables, err := m.lookAtTables(listing, f)
+	if err != nil {
+		return fmt.Errorf("look at the side tables and the catalog: %w", err)
+	}
 	f.markMerged(found)
 	now := time.Now()
 	settled := f.arrivals.settling.Still(found, now)
@@ -68,7 +73,7 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f.arrivals.next = now.Add(max(lookPause, min(lookShare*now.Sub(begin), lookPauseMax)))
-	f.arrivals.all = found
+	f.arrivals.all, f.arrivals.tables = found, tables
 	f.arrivals.settled = settled
 	f.arrivals.unhandled = true
 	f.decided = decided{}
@@ -90,7 +95,7 @@ type decided struct {
 func (f *follower) plan() *chain.Plan {
 	if f.decided.Plan == nil || f.decided.version != f.version {
 		t := chain.Table{Settled: f.arrivals.settled, Present: f.arrivals.all, Periods: f.arrivals.dated != nil,
-			Delay: f.delay(), Calm: time.Since(f.intake.lastFailure), Edited: f.record.Edited}
+			Delay: f.delay(), Calm: time.Since(f.intake.lastFailure), Edited: f.record.Edited, Tables: f.arrivals.tables.settledDigest()}
 		if f.run.once {
 			t.Untold = f.run.firstLink
 		}

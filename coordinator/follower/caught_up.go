@@ -61,7 +61,7 @@ func (f *follower) noteIdle(now time.Time) {
 		return
 	}
 	f.catchingUp = catchingUp{idleSince: cmp.Or(f.catchingUp.idleSince, now), version: f.version}
-	growing := len(f.arrivals.settled) < len(f.arrivals.all)
+	growing := len(f.arrivals.settled) < len(f.arrivals.all) || f.arrivals.tables.growing
 	if growing && now.Sub(f.catchingUp.idleSince) < growingPatience {
 		return
 	}

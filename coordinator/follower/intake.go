@@ -57,6 +57,7 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 		return nil
 	}
 	link := &changed[len(changed)-1]
+	link.Tables = f.arrivals.tables.digest
 	if link.Job == "" {
 		link.Steady = head == nil || head.Steady
 		link.SharedOptimizer = head == nil || head.SharedOptimizer

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
@@ -84,12 +83,14 @@ func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 func (f *follower) failed(link *chain.Link, e *Job) []chain.Link {
 	overtaken := f.chain.Overtaken(f.arrivals.all)
 	// Bad content may also be that of a validation file.
-	own := slices.ContainsFunc(link.Files, func(file chain.File) bool { return strings.Contains(e.GetErrorFile(), file.Base()) })
+	own := slices.ContainsFunc(link.Files, func(file chain.File) bool { return file.IsAt(e.GetErrorFile()) })
 	switch cause := e.GetErrorCause(); {
 	case (cause == job.CauseTooFew || cause == job.CauseEmptySplit) && f.chain.Head() == nil && link.Table:
 		return f.chain.TooEarly(e.GetError())
 	case overtaken != nil:
 		return overtaken
+	case cause == job.CauseSideTable:
+		return f.chain.BlameTables(e.GetError())
 	case cause == job.CauseContent && own:
 		return f.chain.Blamed(e.GetError(), e.GetErrorFile())
 	}

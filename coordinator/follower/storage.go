@@ -28,6 +28,8 @@ type Storage interface {
 type DataFiles interface {
 	// Arrivals returns the files that the training split names now.
 	Arrivals(ctx context.Context, d job.Data) ([]chain.File, error)
+	// TableFiles returns the files that the side tables and the catalog name now.
+	TableFiles(ctx context.Context, d job.Data) ([]chain.File, error)
 	// Span returns the times of the oldest and the newest record in a training file.
 	Span(ctx context.Context, j *job.Job, f chain.File) (timespan.Span, error)
 	// Select returns a snapshot with only the named training files, and the patterns that a job needs to find them.

@@ -26,8 +26,13 @@ func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint st
 		return nil, err
 	}
 	reasons := map[string][]string{} // by file, and those of the model by ""
+	var tables []string
 	for _, f := range v.Failures {
-		reasons[f.File] = append(reasons[f.File], f.Reason)
+		if f.Table != "" {
+			tables = append(tables, f.Reason)
+		} else {
+			reasons[f.File] = append(reasons[f.File], f.Reason)
+		}
 	}
 	of := func(file string) string { return show.Clip(strings.Join(reasons[file], "; "), reasonMax) }
 	periods, err := gate.Periods(ctx, checkpoint)
@@ -45,6 +50,7 @@ func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint st
 		}
 	}
 	r := &chain.Rejection{Files: map[string]string{}, Model: of(""), Short: map[string]bool{}, Plausible: map[string]bool{}}
+	r.Tables = show.Clip(strings.Join(tables, "; "), reasonMax)
 	for _, period := range periods {
 		why := of(period.Name)
 		if why == "" {

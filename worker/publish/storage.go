@@ -37,6 +37,16 @@ func (p *Publisher) Arrivals(ctx context.Context, d job.Data) (files []chain.Fil
 	return files, err
 }
 
+// TableFiles implements follower.Storage.
+func (p *Publisher) TableFiles(ctx context.Context, d job.Data) (files []chain.File, err error) {
+	d.Train, d.Valid, d.Test = nil, nil, nil
+	found, err := discovery.Arrivals(ctx, job.Data{Root: d.Root, Rules: d.Rules, Train: d.Files()})
+	for _, f := range found {
+		files = append(files, chain.File{Name: f.Name, Size: f.Size, Version: f.Version, Whole: f.Whole, Uncommitted: f.Uncommitted})
+	}
+	return files, err
+}
+
 // noteAbandoned warns once of each job that has died while it wrote to the table.
 func (p *Publisher) noteAbandoned(folders []string) {
 	p.mu.Lock()

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/fathom-train/fathom/proto/job/timespan"
 )
@@ -112,6 +111,9 @@ type Link struct {
 	// Table: its files go by periods. Since is the time from which on its job takes their records, or 0 for all.
 	Table bool  `json:"table,omitempty"`
 	Since int64 `json:"since,omitempty"`
+	// Tables is Table.Tables as of the start of its job. ByTables: a side table or the catalog is why it is aside.
+	Tables   string `json:"tables,omitempty"`
+	ByTables bool   `json:"by_tables,omitempty"`
 	// Bytes is how much it has added to the model, if its files no longer tell that.
 	Bytes int64 `json:"bytes,omitempty"`
 	// Retook names the newest of the held-back periods that its job has tried together, as a lasting change.
@@ -256,7 +258,7 @@ func (c Chain) Failed(why string, files bool) []Link {
 // Blamed is Failed if the content of a file is at fault. Halves would tear its period apart.
 func (c Chain) Blamed(why, file string) []Link {
 	l := c.Active()
-	named := slices.DeleteFunc(slices.Clone(l.Files), func(f File) bool { return !strings.Contains(file, bare(f.Name)) })
+	named := slices.DeleteFunc(slices.Clone(l.Files), func(f File) bool { return !f.IsAt(file) })
 	if len(named) != 1 || len(l.Periods()) == len(l.Files) {
 		return c.Failed(why, true)
 	}
@@ -296,7 +298,7 @@ func (l Link) released() Link {
 func (c Chain) Cancelled() []Link {
 	l := c.Active()
 	l.setAside(Failed, "its job was cancelled")
-	l.Failures = 0
+	l.Failures, l.Tables = 0, ""
 	return []Link{*l}
 }
 

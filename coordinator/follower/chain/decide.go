@@ -18,6 +18,8 @@ type Table struct {
 	Delay, Calm time.Duration
 	// Edited is the number of the last link that was made before the job was last changed.
 	Edited uint64
+	// Tables is a digest of the versions of the side tables' and the catalog's files. It is empty without any, and while one is written.
+	Tables string
 	// Untold is the number of the first link whose outcome nobody has been told yet, or 0. Later models do not end its alarm.
 	Untold uint64
 }
@@ -138,6 +140,7 @@ func (p *Plan) decideFile(f *File, k linkedFile, stale bool) Decision {
 	f.Replaces = p.known.replaces(*f)
 	f.Overruled = untouched && state == Released
 	edited := untouched && state.In(HeldBack, Failed, Early) && k.link.Number <= p.Edited
+	repaired := untouched && state.In(HeldBack, Failed, Unusual, Unfinished) && p.tablesMayPass(k.link)
 
 	switch {
 	case state == InJob:
@@ -153,7 +156,7 @@ func (p *Plan) decideFile(f *File, k linkedFile, stale bool) Decision {
 		return decide(Update, "it is new")
 	case !untouched:
 		return p.decideChanged(*f, k, reviewable, stale)
-	case edited, f.Overruled:
+	case edited, repaired, f.Overruled:
 		if reviewable && (k.link.Reviewed || f.Replaces > 0) {
 			return decide(Review, "it is tried again")
 		}

@@ -1,6 +1,9 @@
 package chain
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // heldBack is the Why of a link whose files the publishing gate has stopped; each file has its own reason.
 const heldBack = "held back by the publishing gate"
@@ -13,6 +16,8 @@ type Rejection struct {
 	// Files has the reasons of the files that have failed, by name. Model counts only if there are none.
 	Files map[string]string
 	Model string
+	// Tables has the reasons of the side tables or the catalog. If there are any, all files wait for a repair of those.
+	Tables string
 	// Matured are files of earlier jobs whose records have waited for late labels, and have failed now. Each is HeldBack.
 	Matured []File
 	// Short names the files that may pass with the rest of their period, and Plausible those that are unusual but not damaged.
@@ -64,6 +69,9 @@ func (c Chain) Rejected(r Rejection, present []File, found ...Finding) []Link {
 		for _, f := range p {
 			f.Short = r.Short[f.Name]
 			f.holdBack(r.Files[f.Name], r.Plausible[f.Name] || moved)
+			if r.Tables != "" {
+				f.holdBack(strings.TrimSuffix(r.Tables+"; "+f.HeldBack, "; "), false)
+			}
 			if f.HeldBack != "" && f.Dated() == spanOf(p).Dated() { // a repair of the day does not touch the records without a date
 				held = append(held, f)
 			}
@@ -94,7 +102,7 @@ func (c Chain) Rejected(r Rejection, present []File, found ...Finding) []Link {
 	}
 	l.setAside(Failed, heldBack)
 	l.Files = held
-	l.Once, l.Failures = false, 0
+	l.Once, l.Failures, l.ByTables = false, 0, r.Tables != ""
 	if l.CountOf(HeldBack) == 0 {
 		l.Why = unusual
 	}
