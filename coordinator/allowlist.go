@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
@@ -43,19 +44,21 @@ func (l *leader) confinementOf(who identity.Identity) *confinement {
 	}
 	c := &confinement{AllowedLocations: AllowedLocations{own(l.cfg.Allowed.Data), own(l.cfg.Allowed.Checkpoints), own(l.cfg.Allowed.Stores)}, usual: l.cfg.CheckpointDir}
 	if f, err := l.follower.Following(); err == nil { // else there is none
-		c.taken = append(c.taken, f.GetModels())
+		c.taken = append(c.taken, artifact.LineAt(f.GetModels()).Store)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var claims []submission
 	for _, e := range l.entries {
-		store := e.submitted.Publish
+		claim := e.submitted
+		claim.Publish = artifact.LineAt(claim.Publish).Store
+		store := claim.Publish
 		earlier := func(s submission) bool {
 			return s.Publish == store || s.Owner != e.submitted.Owner && nested(s.Publish, store)
 		}
 		// A job that has failed has stored no model, and a later claim takes nothing from an earlier one.
 		if store != "" && (!e.ended() || e.phase() == proto.Phase_PHASE_DONE) && !slices.ContainsFunc(claims, earlier) {
-			claims = append(claims, e.submitted)
+			claims = append(claims, claim)
 		}
 	}
 	for _, s := range claims {
@@ -114,7 +117,7 @@ func (c *confinement) check(j *job.Job, r *proto.SubmitRequest) error {
 			return fmt.Errorf("the model to continue from: %w; copy it there, or ask the operator for --allow-data", err)
 		}
 	}
-	return c.checkWritten(j.Spec.Checkpoint.Dir, r.GetPublish())
+	return c.checkWritten(j.Spec.Checkpoint.Dir, artifact.LineAt(r.GetPublish()).Store)
 }
 
 // checkWritten checks a job's folder of checkpoints and its store. Either may be empty.

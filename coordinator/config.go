@@ -43,6 +43,8 @@ type Config struct {
 	Submit []byte
 	// Publish is the place of models that the model of that job goes to; empty: none.
 	Publish string
+	// JobFile is that job as a file, which is stored beside its model. It may be empty.
+	JobFile []byte
 	// Follow is what a new leader begins to follow unless the cluster has ever followed files;
 	// nil: nothing.
 	Follow     *proto.FollowJob

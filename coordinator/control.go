@@ -73,8 +73,8 @@ func (c *controlService) Submit(ctx context.Context, r *proto.SubmitRequest) (*p
 	if err != nil {
 		return nil, err
 	}
-	if len(r.GetSpec()) > specBytesMax {
-		return nil, status.Errorf(codes.InvalidArgument, "the spec has %d bytes, at most %d are accepted", len(r.GetSpec()), specBytesMax)
+	if size := len(r.GetSpec()) + len(r.GetJobFile()); size > specBytesMax {
+		return nil, status.Errorf(codes.InvalidArgument, "the spec has %d bytes, at most %d are accepted", size, specBytesMax)
 	}
 	j, err := job.FromJSON(r.GetSpec())
 	if err != nil {
@@ -128,6 +128,7 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 			return nil, errors.New("this coordinator cannot publish models")
 		}
 		asked.Written = follower.Written(j)
+		asked.PublishOptions = follower.PublishOptions{JobFile: r.GetJobFile(), Keep: int(r.GetKeepModels()), Force: r.GetForcePublish()}
 		p := follower.Publication{Models: asked.Publish, Log: l.log}
 		if err := p.Prepare(ctx, j); err != nil {
 			return nil, err

@@ -154,7 +154,7 @@ type stubborn struct {
 	asked chan struct{}
 }
 
-func (p stubborn) PublishJob(context.Context, string, *proto.JobStatus, string) (string, error) {
+func (p stubborn) PublishJob(context.Context, string, *proto.JobStatus, string, follower.PublishOptions) (string, error) {
 	p.asked <- struct{}{}
 	return "", follower.HeldBack{"it is worse"}
 }

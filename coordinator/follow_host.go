@@ -25,6 +25,7 @@ func (h host) load(ctx context.Context, s *Service) (err error) {
 		s.cfg.Storage.SetDispatcher(&l.dispatcher)
 	}
 	l.publication = follower.Publication{Cluster: h, Storage: s.cfg.Storage, Log: l.log, Job: s.publishedJob, Written: s.written, Models: s.cfg.Publish, Term: term}
+	l.publication.Options.JobFile = s.cfg.JobFile
 	l.follower, err = follower.Load(ctx, follower.Config{Cluster: h, Storage: s.cfg.Storage, Dispatcher: &l.dispatcher, Log: l.log,
 		Prefix: l.keys.cluster, Identity: l.identity, CheckpointDir: s.cfg.CheckpointDir, ChainedRows: s.cfg.ChainedRows, AwaitsFile: s.cfg.Follow != nil}, s.store)
 	return err

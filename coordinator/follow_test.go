@@ -77,7 +77,7 @@ func (f *folder) Last(context.Context, string) (last uint64, err error) {
 	return last, nil
 }
 
-func (f *folder) Publish(_ context.Context, _, name, checkpoint string) error {
+func (f *folder) Publish(_ context.Context, _, name, checkpoint string, _ []byte) error {
 	if err := f.answer(); err != nil {
 		return err
 	}

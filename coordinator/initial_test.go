@@ -48,8 +48,8 @@ func (f *folder) Newest(_ context.Context, location string) (string, error) {
 	return f.models[f.newest], nil
 }
 
-func (f *folder) PublishJob(ctx context.Context, models string, s *proto.JobStatus, checkpoint string) (string, error) {
-	return models + "/" + s.GetJob(), f.Publish(ctx, models, s.GetJob(), checkpoint)
+func (f *folder) PublishJob(ctx context.Context, models string, s *proto.JobStatus, checkpoint string, o follower.PublishOptions) (string, error) {
+	return models + "/" + s.GetJob(), f.Publish(ctx, models, s.GetJob(), checkpoint, o.JobFile)
 }
 
 // TestAnInitialJobContinuesFromItsOwnCheckpointsOnly after the store is lost.

@@ -26,7 +26,7 @@ func (l *leader) tendPublications(ctx context.Context) {
 			continue
 		}
 		p := &follower.Publication{Cluster: host{l}, Storage: l.cfg.Storage, Log: l.log, Term: uint64(l.rights.Term()),
-			Job: e.name, Number: e.number, Models: e.submitted.Publish, Written: e.submitted.Written}
+			Job: e.name, Number: e.number, Models: e.submitted.Publish, Written: e.submitted.Written, Options: e.submitted.PublishOptions}
 		e.publication = p
 		l.side.Go(func() {
 			p.Run(e.confined(ctx))

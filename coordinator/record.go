@@ -78,6 +78,8 @@ type submission struct {
 	// Publish is the store that the model goes to, and Written the job's follower.Written.
 	Publish string `json:"publish,omitempty"`
 	Written string `json:"written,omitempty"`
+	// PublishOptions go with Publish.
+	PublishOptions follower.PublishOptions `json:"publish_options,omitzero"`
 	// Open are the sizes that follow from the cluster: see cluster_size.go.
 	Open openSizes `json:"open,omitzero"`
 	// Follows marks the job of a follower, which goes before the others.

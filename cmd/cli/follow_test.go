@@ -120,7 +120,8 @@ func TestFlagsThatMeanNothingWithoutAStore(t *testing.T) {
 	for args, says := range map[string]string{
 		"run job.yaml --publish-label canary":          "is for --publish",
 		"run job.yaml --publish m --publish-label=":    "is empty",
-		"run job.yaml --follow --publish-label canary": "for a run that ends",
+		"run job.yaml --follow --publish-label canary": "is for --publish",
+		"submit job.yaml --keep-models 2":              "is for --publish",
 		"run --resume --workdir run --publish m":       "fathom store publish",
 	} {
 		if code, _, errs := command(t, nil, strings.Fields(args)...); code != 64 || !strings.Contains(errs, says) {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/deploy/kube/manifest"
 )
@@ -47,7 +49,7 @@ func TestCoordinatorsReadTheJobThatWasLaunched(t *testing.T) {
 			t.Fatal(err)
 		}
 		files := objects[slices.IndexFunc(objects, func(o manifest.Object) bool { return o["kind"] == "ConfigMap" })]["data"].(manifest.Object)
-		read, err := (&app.App{In: strings.NewReader(files[manifest.JobFile].(string))}).LoadSubmitted("-", nil)
+		read, _, err := (&app.App{In: strings.NewReader(files[manifest.JobFile].(string))}).LoadSubmitted("-", nil)
 		if err != nil || !bytes.Equal(read.JSON(), j.JSON()) {
 			t.Errorf("%s becomes another job: %v", example, err)
 		}
@@ -99,5 +101,33 @@ func TestPodsGetNoFilesOfThisMachine(t *testing.T) {
 				t.Errorf("%s %s: code %d, %s", name, flags, code, errs)
 			}
 		}
+	}
+}
+
+func TestALaunchedJobBringsItsFileToTheModelStore(t *testing.T) {
+	t.Parallel()
+	code, out, errs := command(t, nil, "manifest", "../../deploy/jobs/quickstart.yaml", "--image", "fathom:v1", "--set", "train.epochs=37",
+		"--publish", "s3://models", "--publish-label", "canary")
+	if code != 0 || !strings.Contains(out, "s3://models/label=canary") {
+		t.Fatalf("exit code %d: %s%s", code, errs, out)
+	}
+	dir := t.TempDir()
+	for objects := yaml.NewDecoder(strings.NewReader(out)); ; {
+		var o struct{ Data map[string]string }
+		if err := objects.Decode(&o); err != nil {
+			t.Fatal(err)
+		}
+		for name, text := range o.Data {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if o.Data[manifest.JobFile] != "" {
+			break
+		}
+	}
+	_, jobFile, err := new(app.App).LoadSubmitted(filepath.Join(dir, manifest.JobFile), nil)
+	if err != nil || !bytes.Contains(jobFile, []byte("epochs: 37")) {
+		t.Errorf("the coordinator has the job file %q, %v", jobFile, err)
 	}
 }

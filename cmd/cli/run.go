@@ -50,9 +50,8 @@ type runFlags struct {
 	dataRoot string
 	// failOnGate is false if the model is to be delivered whatever the publishing gate finds.
 	failOnGate bool
-	// publishLabel is put on the published model. publication is nil unless a run that ends is to be published.
-	publishLabel string
-	publication  *train.Publication
+	// publication is nil unless a run that ends is to be published.
+	publication *train.Publication
 	// once ends a follower when it has caught up.
 	once bool
 	// compare trains what a small model is compared with.
@@ -97,7 +96,8 @@ With --publish, the model also goes into a model store, if it passes the publish
 fathom store publish does the same for a run that has finished.
 
 With --follow, it trains on every new file and publishes a model after each. With --once
-as well, it exits when it has caught up, so that cron can repeat the same command.
+as well, it exits when it has caught up, so that cron can repeat the same command. A second
+follower with --publish-label keeps a challenger in the same model store up to date.
 
 To continue an interrupted or killed run, use --resume --workdir DIR without a job
 file. It ends with the same model as without the interruption. Add --set data.root=DIR
@@ -112,16 +112,14 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
   fathom run clicks/ --follow --once`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.job.Check(cmd, "new-only"); err != nil {
-				return err
-			}
 			f.job.Follow = f.job.Follow || f.serve != ""
 			if err := f.checkPublishing(cmd); err != nil {
 				return err
 			}
-			f.resume = f.resume || f.fromCheckpoint
-			f.job.Sets = append(f.job.Sets, f.job.Guess.LabelSets()...)
-			f.job.Sets, f.insist = append(f.job.Sets, app.SizeSets(cmd)...), cmd.Flags().Changed("workers")
+			if err := f.job.Complete(cmd); err != nil {
+				return err
+			}
+			f.resume, f.insist = f.resume || f.fromCheckpoint, cmd.Flags().Changed("workers")
 			if err := a.BeginComputing(); err != nil {
 				return err
 			}
@@ -208,14 +206,9 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	}
 	cmd.Flags().SortFlags = false // the everyday ones come first
 	cmd.Flags().StringVar(&f.workdir, "workdir", "", "directory of logs, data and result (default a new one in the temporary directory, or FOLDER-run to follow a FOLDER)")
-	f.job.Guess = new(app.GuessFlags)
-	f.job.Guess.AddLabel(cmd)
 	cmd.Flags().BoolVarP(&f.verbose, "verbose", "v", false, "also print the calibration, the tables, the frontier of a budget and the CPU times")
 	f.output.Add(cmd)
-	f.job.Add(cmd, app.FromAnywhere, "directory or URL of the model store to publish to (default with --follow: models in the working directory)")
-	cmd.Flags().StringVar(&f.publishLabel, "publish-label", "", app.LabelsModel)
-	f.job.AddForce(cmd)
-	app.AddSizes(cmd)
+	f.job.AddWithData(cmd, "directory or URL of the model store to publish to (default with --follow: models in the working directory)")
 	cmd.Flags().BoolVar(&f.keep, "keep", false, "keep the parameter servers' data directories when the job is done")
 	cmd.Flags().BoolVar(&f.noExport, "no-export", false, "do not write the trained model to artifact/ in the working directory")
 	cmd.Flags().BoolVar(&f.compare, "compare", false, "with --budget or a search, also train baselines of the same size: the same dimension for all fields, and the hashing trick")
@@ -236,7 +229,6 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	cmd.Flags().StringVar(&f.tensorboard, "tensorboard", "", "write TensorBoard event files to this directory, with one TensorBoard run per job")
 	cmd.MarkFlagsMutuallyExclusive("once", "serve")
 	f.log.Add(cmd)
-	f.job.Guess.Add(cmd)
 	return cmd
 }
 

@@ -21,13 +21,18 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
 // runFollowing trains on every new file until it is interrupted, or has caught up. It resumes in a working directory that it
 // has used before; with an empty path it uses the job that is stored there.
 func runFollowing(ctx context.Context, a *app.App, path string, sets []string, f *runFlags) error {
-	f.workdir = cmp.Or(f.workdir, train.WorkdirBeside(path))
+	usual := train.WorkdirBeside(path)
+	if label := artifact.LineAt(f.job.Publish).Label; usual != "" && label != "" {
+		usual += "-" + label // the champion follows the same folder
+	}
+	f.workdir = cmp.Or(f.workdir, usual)
 	if f.workdir == "" {
 		return fault.Input(errors.New("--follow needs --workdir DIR, from which it resumes after a restart"))
 	}
@@ -104,15 +109,19 @@ func runFollowing(ctx context.Context, a *app.App, path string, sets []string, f
 // prepareFollowing reads the job of a local follower, and stores it in its working directory.
 func prepareFollowing(ctx context.Context, a *app.App, path string, sets []string, dir string, f *runFlags) (*proto.FollowJob, *job.Job, error) {
 	f.job.Publish = cmp.Or(f.job.Publish, filepath.Join(dir, trained.StoreDir))
+	stored, err := shortjob.ReadFollowed(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	if stored.Publish != "" && artifact.LineAt(stored.Publish).Label != artifact.LineAt(f.job.Publish).Label {
+		return nil, nil, fault.Input(fmt.Errorf("the follower in %s publishes to %s, and keeps its label also after a promotion: "+
+			"repeat its first command, or give a second follower another --workdir", text.Line(dir), text.Line(stored.Publish)))
+	}
 	s, err := a.SourceFor(path, sets, &f.job)
 	if err != nil {
 		return nil, nil, err
 	}
 	a.TellGuesses(s.Guesses)
-	stored, err := shortjob.ReadFollowed(dir)
-	if err != nil {
-		return nil, nil, err
-	}
 	chosen, whole, err := stored.Choose(path, s)
 	if err != nil {
 		return nil, nil, err

@@ -23,15 +23,10 @@ func (f *runFlags) checkPublishing(cmd *cobra.Command) error {
 	for _, name := range []string{"publish", "publish-label", "force-publish", "keep-models"} {
 		switch {
 		case !given(name):
-		case f.job.Follow && (name == "publish-label" || name == "force-publish"):
-			return fault.Input(fmt.Errorf("--%s is for a run that ends: a follower makes every model that passes the gate the current one", name))
-		case f.job.Follow:
-		case f.resume || f.fromCheckpoint:
+		case f.job.Follow && name == "force-publish":
+			return fault.Input(errors.New("--force-publish is for a run that ends: fathom follow retry overrules the gate for a follower"))
+		case !f.job.Follow && (f.resume || f.fromCheckpoint):
 			return fault.Input(fmt.Errorf("--resume takes no --%s: the run publishes as its first command has said, and fathom store publish takes any finished run", name))
-		case !given("publish"):
-			return fault.Input(fmt.Errorf("--%s is for --publish or --follow", name))
-		case name == "publish-label" && f.publishLabel == "":
-			return fault.Input(errors.New("--publish-label is empty: give a label such as canary, or leave the flag out"))
 		}
 	}
 	return nil
@@ -42,7 +37,7 @@ func planPublication(ctx context.Context, j *job.Job, dir string, f *runFlags) e
 	if len(j.Spec.Train.Seeds) > 0 {
 		return fault.Input(errors.New("--publish takes one model, and spec.train.seeds trains several: give one seed"))
 	}
-	f.publication = &train.Publication{Store: f.job.Publish, Label: f.publishLabel, Keep: f.job.Keep, Force: f.job.Force, Began: time.Now()}
+	f.publication = &train.Publication{Store: f.job.Publish, Keep: f.job.Keep, Force: f.job.Force, Began: time.Now()}
 	if err := f.publication.Check(ctx); err != nil {
 		return err
 	}

@@ -95,7 +95,8 @@ type decided struct {
 func (f *follower) plan() *chain.Plan {
 	if f.decided.Plan == nil || f.decided.version != f.version {
 		t := chain.Table{Settled: f.arrivals.settled, Present: f.arrivals.all, Periods: f.arrivals.dated != nil,
-			Delay: f.delay(), Calm: time.Since(f.intake.lastFailure), Edited: f.record.Edited, Tables: f.arrivals.tables.settledDigest()}
+			Delay: f.delay(), Calm: time.Since(f.intake.lastFailure), Edited: f.record.Edited, Tables: f.arrivals.tables.settledDigest(),
+			OnlyUpdates: !f.retrains(f.chain)}
 		if f.run.once {
 			t.Untold = f.run.firstLink
 		}

@@ -47,6 +47,8 @@ func (m *Manager) beginFollowing(ctx context.Context, r *proto.FollowJob) error 
 		return status.Errorf(codes.FailedPrecondition, "the cluster follows files already, and this coordinator cannot continue with it: %v", old.aside)
 	case old.job.Metadata.Name != f.job.Metadata.Name:
 		return status.Errorf(codes.AlreadyExists, "the cluster follows the files of %s already: fathom follow stop ends that", old.job.Metadata.Name)
+	case old.line().Label != f.line().Label:
+		return status.Errorf(codes.InvalidArgument, "the cluster's follower publishes to %s, and cannot change its label: a challenger needs a cluster of its own", old.record.Models)
 	default:
 		f.record.Adopted = old.record.Adopted
 		if f.record.Models != old.record.Models {

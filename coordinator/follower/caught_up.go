@@ -107,6 +107,9 @@ func (f *follower) stuck() (all []string) {
 	if head == nil {
 		return all
 	}
+	if why := f.staleChampion(); why != "" {
+		all = append(all, why)
+	}
 	retrains := f.retrains(f.chain)
 	unserved := f.chain.Unserved(f.updates(head).ExpireSeconds())
 	for _, link := range unserved {

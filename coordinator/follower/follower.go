@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 )
 
 // A follower trains once on every new file of a job. It runs a chain of ordinary jobs, each of which
@@ -28,7 +29,7 @@ type record struct {
 	File string   `json:"file"`
 	Text string   `json:"text"`
 	Sets []string `json:"sets,omitempty"`
-	// Models is where the models go, Keep how many stay there.
+	// Models is the location of the artifact.Line that the models go to, and Keep how many stay there.
 	Models string `json:"models"`
 	Keep   int    `json:"keep"`
 	// Adopted is the digest of the list that another cluster had left there, which this one may replace.
@@ -56,7 +57,9 @@ type follower struct {
 
 	// How far the model store is known to agree with the chain. Most steps wait for that.
 	listed    bool   // the list beside the models is that of this version
-	published uint64 // the number of the model that the pointer names
+	published uint64 // the number of the model that the pointer or the label names
+	// static is the current model as of then, if that was trained once and promoted over the main line's. Otherwise it is empty.
+	static string
 
 	// trouble is what the last round of tendFollower has ended with.
 	trouble trouble
@@ -153,6 +156,9 @@ func (f *follower) updates(l *chain.Link) *job.Updates {
 	}
 	return f.job.Spec.Updates
 }
+
+// line is where the follower publishes. Its own files are at record.Models, and its models in the line's store.
+func (f *follower) line() artifact.Line { return artifact.LineAt(f.record.Models) }
 
 func (f *follower) jobName(l *chain.Link) string { return f.job.Metadata.Name + "-" + l.Name() }
 

@@ -65,7 +65,7 @@ func (m *Manager) askGate(ctx context.Context, f *follower, j *Judged, verdict *
 	var r *chain.Rejection
 	gated := f.job.Gated() && verdict.rejection == nil
 	if gated { // released files, too: they are the next reference
-		j.Status.Publication = &proto.Publication{Models: f.record.Models}
+		j.Status.Publication = &proto.Publication{Models: f.line().Store}
 		r, err = m.Storage.Judge(ctx, j.Status, j.Checkpoint)
 	}
 	if err != nil || r != nil {

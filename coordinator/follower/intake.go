@@ -67,6 +67,11 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	if err != nil {
 		return err
 	}
+	if link.Job == "" { // else it has its number from the cluster that took these files
+		if link.Number, err = m.Storage.TakeNumber(ctx, f.record.Models, link.Number); err != nil {
+			return fmt.Errorf("number the next model: %w", err)
+		}
+	}
 	files, err := m.nameFiles(ctx, f, link.Files)
 	if err != nil {
 		return fmt.Errorf("the job for new files: %w", err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -21,7 +22,7 @@ import (
 
 const (
 	// ListName is the file of that copy; docs/formats/models.md describes it.
-	ListName = "files.json"
+	ListName = artifact.FileListName
 	// listFormat is the version that is written. chain.Link.Check completes the links of earlier ones.
 	listFormat = 3
 )
@@ -51,6 +52,15 @@ func readList(ctx context.Context, models string) (*fileList, error) {
 		return nil, fmt.Errorf("%s cannot be read: %w. Put a sound copy back, or publish to another place", checkpoint.Join(models, ListName), err)
 	}
 	return list, nil
+}
+
+// LastLink returns the number of the last link in the list at a place of models, or 0.
+func LastLink(ctx context.Context, models string) (uint64, error) {
+	list, err := readList(ctx, models)
+	if list == nil || len(list.Links) == 0 {
+		return 0, err
+	}
+	return list.Links[len(list.Links)-1].Number, nil
 }
 
 func (list *fileList) decode(text []byte, models string) error {
@@ -171,7 +181,10 @@ func (m *Manager) asOwner(ctx context.Context, f *follower) context.Context {
 // it would replace with one that has forgotten what they have learned. With newOnly, the files that are
 // there when a new chain begins are set aside.
 func (m *Manager) adopt(ctx context.Context, f *follower, newOnly bool) error {
-	models := f.record.Models
+	models, line := f.record.Models, f.line()
+	if err := checkLine(ctx, line, f.job); err != nil {
+		return err
+	}
 	list, err := readList(ctx, models)
 	if err != nil {
 		return err
@@ -181,13 +194,19 @@ func (m *Manager) adopt(ctx context.Context, f *follower, newOnly bool) error {
 		return err
 	}
 	if last == 0 {
-		if err := checkpoint.With(ctx, models, func(b checkpoint.Bucket) error { return checkPointer(ctx, b, models) }); err != nil {
+		if err := checkpoint.With(ctx, line.Store, func(b checkpoint.Bucket) error { return checkPointer(ctx, b, line.Store) }); err != nil {
 			return err
 		}
 	}
-	warnOfConditions(ctx, models, m.Log)
+	warnOfConditions(ctx, line.Store, m.Log)
+	replaces, err := replacesCurrent(ctx, line)
+	if err != nil {
+		return err
+	}
 	var obstacle error
 	switch {
+	case list == nil && !replaces:
+		last = 0 // it takes the label over from single runs
 	case list == nil && last > 0:
 		obstacle = fmt.Errorf("it has models, but no list of the files that they were trained on (%s)", ListName)
 	case list == nil:

@@ -93,9 +93,9 @@ type worldStorage struct {
 func (s worldStorage) Arrivals(context.Context, job.Data) ([]chain.File, error) {
 	return slices.Clone(s.world.files), nil
 }
-func (worldStorage) Last(context.Context, string) (uint64, error)          { return 0, nil }
-func (worldStorage) Publish(context.Context, string, string, string) error { return nil }
-func (worldStorage) Remove(context.Context, string, string) error          { return nil }
+func (worldStorage) Last(context.Context, string) (uint64, error)                  { return 0, nil }
+func (worldStorage) Publish(context.Context, string, string, string, []byte) error { return nil }
+func (worldStorage) Remove(context.Context, string, string) error                  { return nil }
 
 func (w *world) Numbered(n uint64) *Job                    { return w.jobs[n-1] }
 func (w *world) Status(n uint64) (*proto.JobStatus, error) { return w.jobs[n-1].JobStatus, nil }

@@ -2,9 +2,11 @@ package follower
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
 // readJob parses the job file of the record, from which job.Next derives all jobs of the follower.
@@ -19,6 +21,18 @@ func (f *follower) readJob() (err error) {
 		f.steady, err = f.nextJob(job.ForUpdate, job.Input{Steady: true})
 	}
 	return err
+}
+
+// jobFile returns the job as a file for a single update of one of the follower's models. That must not write its checkpoints among
+// those that the follower keeps in the store.
+func (f *follower) jobFile() ([]byte, error) {
+	own := "spec.checkpoint.dir=" + strconv.Quote(checkpoint.Join(f.record.Models, checkpointsFolder))
+	sets := slices.DeleteFunc(slices.Clone(f.record.Sets), func(set string) bool { return set == own })
+	source, err := job.NewSource(f.record.File, []byte(f.record.Text), sets)
+	if err != nil {
+		return nil, err
+	}
+	return source.Standalone(f.job.Spec.Data.Root, "")
 }
 
 // jobOf is the job of a link: the one that is followed, on its files, from the model before, which lies at from.

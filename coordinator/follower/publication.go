@@ -29,8 +29,9 @@ type Publication struct {
 	Cluster Cluster
 	Storage Storage
 	Log     *slog.Logger
-	// Job is the job's name, and Models the model store. Without one nothing is published.
+	// Job is the job's name, and Models the location of a line of a model store. Without one nothing is published.
 	Job, Models string
+	Options     PublishOptions
 	// Number is that of a job that was submitted with a store. With 0, it is the newest job of the name: the one that the coordinator was started with.
 	Number uint64
 	// Written is what the function of that name returns for the job.
@@ -60,13 +61,18 @@ func (p *Publication) Prepare(ctx context.Context, j *job.Job) error {
 	if models == "" {
 		return nil
 	}
-	j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, checkpoint.Join(models, checkpointsFolder))
+	j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, p.checkpointDir())
 	j.Spec.Checkpoint.AtEnd = true
 	if err := CheckModels(ctx, models); err != nil {
 		return err
 	}
-	warnOfConditions(ctx, models, p.Log)
+	warnOfConditions(ctx, artifact.LineAt(models).Store, p.Log)
 	return nil
+}
+
+// checkpointDir is where the store has the checkpoints of single jobs.
+func (p *Publication) checkpointDir() string {
+	return checkpoint.Join(artifact.LineAt(p.Models).Store, checkpointsFolder)
 }
 
 // warnOfConditions tells of a store that is safe for only one publisher.
@@ -85,8 +91,10 @@ func warnOfConditions(ctx context.Context, models string, log *slog.Logger) {
 	}
 }
 
-// CheckModels fails unless a single job can publish to a place.
-func CheckModels(ctx context.Context, models string) error {
+// CheckModels fails unless a single job can publish to the line at a location.
+func CheckModels(ctx context.Context, location string) error {
+	line := artifact.LineAt(location)
+	models := line.Store
 	if err := stored.CheckLocation(models); err != nil {
 		return err
 	}
@@ -107,11 +115,33 @@ func CheckModels(ctx context.Context, models string) error {
 	if err != nil {
 		return err
 	}
-	list, err := readList(ctx, models)
-	if err == nil && list != nil {
-		return fmt.Errorf("%s has the models of job %s, which follows files: add --follow to continue that, or publish to another place", models, list.Job)
+	return checkUnowned(ctx, line)
+}
+
+// checkUnowned refuses a line whose model a follower's next one would replace.
+func checkUnowned(ctx context.Context, line artifact.Line) error {
+	champion, _, err := artifact.Champion(ctx, line.Store)
+	if err != nil {
+		return err
 	}
-	return err
+	owners := []artifact.Line{line}
+	if line.Label != "" && line == champion { // the main line has this label now
+		owners = append(owners, artifact.Line{Store: line.Store})
+	}
+	for _, owner := range owners {
+		list, err := readList(ctx, owner.Location())
+		switch {
+		case err != nil:
+			return err
+		case list == nil:
+		case line.Label == "":
+			return fmt.Errorf("%s has the models of job %s, which follows files: add --follow to continue that, "+
+				"or publish this model beside them under a label, such as canary", line.Store, list.Job)
+		default:
+			return fmt.Errorf("in %s, the label %s belongs to job %s, which follows files: choose another label", line.Store, line.Label, list.Job)
+		}
+	}
+	return nil
 }
 
 // checkPointer refuses a folder without models in which somebody's file has the name of the pointer, which would replace it.
@@ -166,7 +196,7 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 	defer cancel()
 	from := e.Checkpoint
 	if from == "" { // it was trained before anybody asked for it to be published
-		if from, err = p.Cluster.Checkpoint(ctx, e.Number, checkpoint.Join(models, checkpointsFolder)); errors.Is(err, ErrNotHeld) {
+		if from, err = p.Cluster.Checkpoint(ctx, e.Number, p.checkpointDir()); errors.Is(err, ErrNotHeld) {
 			return fmt.Errorf("the job has made no checkpoint of its model, and %w; unless that changes, train it again under another name", err)
 		} else if err != nil {
 			return err
@@ -176,7 +206,7 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 		}
 	}
 	ctx = context.WithValue(ctx, clusterKey{}, p.Cluster)
-	model, err := p.Storage.PublishJob(context.WithValue(ctx, identityKey{}, p.identity(e)), models, s, from)
+	model, err := p.Storage.PublishJob(context.WithValue(ctx, identityKey{}, p.identity(e)), models, s, from, p.Options)
 	if reasons, held := errors.AsType[HeldBack](err); held {
 		p.Log.Error("the model is not published", "job", p.Job, "error", err)
 		if p.Number > 0 {

@@ -25,7 +25,7 @@ func observe(r ModelStore, jobs Jobs, e *Job) error {
 
 // report adds the report to a published model, unless an earlier cluster has trained it.
 func (m *Manager) report(ctx context.Context, f *follower, link *chain.Link) error {
-	order := &proto.RemoteTask{Kind: proto.RemoteTask_KIND_EXPLAIN_MODEL, Checkpoint: link.Checkpoint, Models: f.record.Models, Name: link.Name()}
+	order := &proto.RemoteTask{Kind: proto.RemoteTask_KIND_EXPLAIN_MODEL, Checkpoint: link.Checkpoint, Models: f.line().Store, Name: link.Name()}
 	err := m.commit(ctx, func(jobs Jobs) (_ *Write, err error) {
 		if e := jobs.Named(link.Job); e != nil && e.GetModelHash() == link.Hash {
 			order.Job, err = jobs.Status(e.Number)

@@ -76,7 +76,7 @@ func needed(jobs Jobs, name, location string) bool {
 func (m *Manager) removeModel(ctx context.Context, f *follower, link chain.Link, runs []string) error {
 	folder, step := checkpoint.Split(link.Checkpoint, 2)
 	run, _, _ := strings.Cut(step, "/")
-	if err := m.Storage.Remove(ctx, f.record.Models, link.Name()); err != nil {
+	if err := m.Storage.Remove(ctx, f.line().Store, link.Name()); err != nil {
 		return err
 	}
 	if err := f.removeRuns(ctx, folder, link.Job, append(runs, run)); err != nil {
@@ -112,7 +112,7 @@ func (f *follower) leftovers(jobs Jobs) (all []leftover, rest bool) {
 	return all, rest
 }
 
-// removeRuns deletes all checkpoints of a job's runs, but for the files that others build on. In the model store,
+// removeRuns deletes all checkpoints of a job's runs, but for the files that others build on. In its own folder,
 // which no other follower shares, it also finds the runs of an earlier cluster by their job's name.
 func (f *follower) removeRuns(ctx context.Context, folder, job string, runs []string) error {
 	return checkpoint.With(ctx, folder, func(b checkpoint.Bucket) error {

@@ -241,7 +241,7 @@ func (m *Manager) compareRetrained(ctx context.Context, f *follower, all chain.C
 	if fresh.Corrects {
 		compare, continues = m.Storage.CompareCorrected, "continues from the retrained model, which has the changes of the table: "
 	}
-	wins, scores, err := compare(ctx, f.record.Models, &scored, fresh.Checkpoint)
+	wins, scores, err := compare(ctx, f.line().Store, &scored, fresh.Checkpoint)
 	if !wins || err != nil {
 		return dropped + scores, err
 	}

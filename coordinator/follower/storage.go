@@ -58,21 +58,25 @@ type Gate interface {
 }
 
 // ModelStore is the part of Storage that keeps folders of numbered models, each with a pointer to its newest model.
+// Last, TakeNumber, Publish, Begin, PublishJob, Repair and History take the location of an artifact.Line as models.
 type ModelStore interface {
 	// Newest returns the location of a store's newest model, or of its checkpoint if that is kept. It returns "" if the
 	// location is no model store.
 	Newest(ctx context.Context, location string) (string, error)
-	// Last returns the largest number of a model in the store, or 0.
+	// Last returns the largest number of a line's models, or 0.
 	Last(ctx context.Context, models string) (uint64, error)
-	// Publish exports a follower's checkpoint under a name, unless that model is there already, and moves the pointer to it.
-	Publish(ctx context.Context, models, name, checkpoint string) error
+	// TakeNumber reserves a number from least on for the next model of a line's follower. Called again, it returns the same one.
+	TakeNumber(ctx context.Context, models string, least uint64) (uint64, error)
+	// Publish exports a follower's checkpoint under a name, unless that model is there already, and stores the job file beside it.
+	// The model becomes the current one or gets a label, as the role of its line says.
+	Publish(ctx context.Context, models, name, checkpoint string, jobFile []byte) error
 	// Begin notes when the single job with an identity has first begun. The store then recognizes the job if a new cluster
 	// trains it again, whatever the clocks say.
 	Begin(ctx context.Context, models, identity string) error
 	// PublishJob adds the model of a finished single job to the store, with its result and report, moves the pointer to it, and
 	// returns its location. Called again after an interruption, it completes the same model. The error is a HeldBack if the
 	// model must not be published.
-	PublishJob(ctx context.Context, models string, s *proto.JobStatus, checkpoint string) (string, error)
+	PublishJob(ctx context.Context, models string, s *proto.JobStatus, checkpoint string, o PublishOptions) (string, error)
 	// Remove deletes a model, which need not exist. It returns ErrModelInUse if the model has to stay.
 	Remove(ctx context.Context, models, name string) error
 	// Withdrawn reports whether a model has been rolled back.
@@ -88,6 +92,15 @@ type ModelStore interface {
 	Findings(ctx context.Context, model string) ([]byte, error)
 	// History returns a follower's history of days, and stores it if the order says so.
 	History(ctx context.Context, order HistoryOrder) (History, error)
+}
+
+// PublishOptions are what a single job brings to its publication, besides its model.
+type PublishOptions struct {
+	// JobFile is stored beside the model, for updates with --from. It may be empty.
+	JobFile []byte `json:"job_file,omitempty"`
+	// Keep is how many models stay in the store, and Force overrules the gate. Their zero values leave that to the coordinator's flags.
+	Keep  int  `json:"keep_models,omitempty"`
+	Force bool `json:"force,omitempty"`
 }
 
 // ErrModelInUse is returned by ModelStore.Remove for a model that has to stay, such as one with a label.

@@ -131,7 +131,7 @@ func (m *Manager) review(ctx context.Context, f *follower, all chain.Chain, diff
 	if len(periods) == 0 {
 		return each, nil
 	}
-	found, err := m.Storage.Review(ctx, f.record.Models, f.job, periods, all.Head().Checkpoint)
+	found, err := m.Storage.Review(ctx, f.line().Store, f.job, periods, all.Head().Checkpoint)
 	if err != nil {
 		return nil, err
 	}

@@ -116,8 +116,16 @@ func (m *Manager) publish(ctx context.Context, f *follower) error {
 	if head == nil || head.Number == published || !listed {
 		return nil
 	}
-	if err := m.Storage.Publish(ctx, f.record.Models, head.Name(), head.Checkpoint); err != nil {
+	jobFile, err := f.jobFile()
+	if err == nil {
+		err = m.Storage.Publish(ctx, f.record.Models, head.Name(), head.Checkpoint, jobFile)
+	}
+	if err != nil {
 		return fmt.Errorf("publish model %s: %w", head.Name(), err)
+	}
+	static, err := staticChampion(ctx, f.line())
+	if err != nil {
+		return err
 	}
 	if err := m.report(ctx, f, head); err != nil { // afterwards, so that servers need not wait for it
 		return fmt.Errorf("report on model %s: %w", head.Name(), err)
@@ -125,7 +133,7 @@ func (m *Manager) publish(ctx context.Context, f *follower) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := f.chain.Head(); now != nil && now.Number == head.Number {
-		f.published = head.Number
+		f.published, f.static = head.Number, static
 		m.Log.Info("a model is published", "model", head.Name(), "hash", head.Hash, "at", f.record.Models)
 	}
 	return nil

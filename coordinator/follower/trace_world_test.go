@@ -269,7 +269,7 @@ func (w *tracedWorld) Last(context.Context, string) (last uint64, err error) {
 	return last, nil
 }
 
-func (w *tracedWorld) Publish(_ context.Context, _, name, location string) error {
+func (w *tracedWorld) Publish(_ context.Context, _, name, location string, _ []byte) error {
 	if w.away {
 		return errors.New("the store does not answer")
 	}

@@ -118,7 +118,7 @@ func (m *Manager) verify(ctx context.Context, f *follower) error {
 	}
 	err := m.secureHead(ctx, f, head)
 	if damage := err; checkpoint.Lost(damage) {
-		_, unread := m.Cluster.ReadModel(ctx, checkpoint.Join(f.record.Models, head.Name()))
+		_, unread := m.Cluster.ReadModel(ctx, checkpoint.Join(f.line().Store, head.Name()))
 		err = m.commit(ctx, func(jobs Jobs) (*Write, error) {
 			link := f.chain.Active()
 			if f == m.follower && link == nil && errors.Is(unread, checkpoint.ErrNone) {
@@ -145,7 +145,7 @@ func (m *Manager) origin(ctx context.Context, f *follower, head *chain.Link) (st
 	if !checkpoint.Lost(damage) {
 		return head.Checkpoint, damage
 	}
-	model := checkpoint.Join(f.record.Models, head.Name())
+	model := checkpoint.Join(f.line().Store, head.Name())
 	of, err := m.Cluster.ReadModel(ctx, model)
 	if err == nil && of.Compact {
 		err = errors.New("it was fitted into a serving budget")

@@ -26,7 +26,7 @@ func (m *Manager) leaveWithdrawn(ctx context.Context, f *follower) error {
 		if link.State != chain.Trained || link.Checkpoint == "" {
 			continue
 		}
-		withdrawn, err := m.Storage.Withdrawn(ctx, f.record.Models, link.Name())
+		withdrawn, err := m.Storage.Withdrawn(ctx, f.line().Store, link.Name())
 		if err != nil {
 			return err
 		}

@@ -59,6 +59,19 @@ func CheckLocations(d *job.Data) error {
 	return nil
 }
 
+// Standalone returns a job file with its sets applied, and with locations that hold from any directory.
+func Standalone(path string, text []byte, sets []string) ([]byte, error) {
+	j, _, err := Resolve(path, text, sets)
+	if err != nil {
+		return nil, err
+	}
+	source, err := job.NewSource(path, text, sets)
+	if err != nil {
+		return nil, err
+	}
+	return source.Standalone(j.Spec.Data.Root, j.Spec.Checkpoint.Dir)
+}
+
 // ResolveFollowed completes the request that starts a follower, and returns its job. here says that the cluster is
 // local, and so gets the default number of servers of fathom run.
 func ResolveFollowed(what *proto.FollowJob, here bool) (_ *job.Job, err error) {

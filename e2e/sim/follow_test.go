@@ -78,7 +78,7 @@ func (f *following) storage() follower.Storage { return &followingStorage{follow
 func (f *followingStorage) SetDispatcher(d *remote.Dispatcher) { f.dispatcher = d }
 
 // Publish reads the checkpoint with its bases, which must give its hash.
-func (f *followingStorage) Publish(ctx context.Context, models, name, from string) error {
+func (f *followingStorage) Publish(ctx context.Context, models, name, from string, jobFile []byte) error {
 	f.dispatcher.Delegate(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_ADD_MODEL, Checkpoint: from, Models: models, Name: name})
 	b, err := checkpoint.Open(ctx, from)
 	if err != nil {

@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,6 +23,9 @@ type Entry struct {
 	Parent *Entry
 	// Instead is its replacement if it is withdrawn.
 	Instead string
+	Line    Line
+	// Staged says that it has never been current.
+	Staged bool
 }
 
 // Lineage has the models of a store, the oldest first.
@@ -29,18 +33,21 @@ type Lineage []*Entry
 
 // ReadLineage reads the manifests and the withdrawals of a store.
 func ReadLineage(ctx context.Context, place string) (all Lineage, err error) {
-	names, err := Models(ctx, place)
+	names, files, err := listModels(ctx, place)
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range names {
-		e := &Entry{Name: name}
+		e := &Entry{Name: name, Line: Line{Store: place}, Staged: slices.Contains(files, name+"/"+stagedName)}
 		text, err := readSmall(ctx, place, name+"/"+ManifestName, manifestMax)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // deleted meanwhile
 		}
 		if err == nil {
 			e.Instead, err = Replacement(ctx, place, name)
+		}
+		if err == nil && slices.Contains(files, name+"/"+lineName) {
+			e.Line, err = LineOf(ctx, place, name)
 		}
 		if err != nil {
 			return nil, err
@@ -54,7 +61,9 @@ func ReadLineage(ctx context.Context, place string) (all Lineage, err error) {
 		}
 		// A damaged model or an ensemble has no known parent.
 		if m, err := parseManifest(text); err == nil && json.Unmarshal(m.Job, &of) == nil {
-			e.Manifest, e.Parent = m, all.WithHash(of.Spec.From.Hash)
+			// Two followers with the same job train equal models, and each continues from its own.
+			own := slices.DeleteFunc(slices.Clone(all), func(other *Entry) bool { return other.Line != e.Line })
+			e.Manifest, e.Parent = m, cmp.Or(own.WithHash(of.Spec.From.Hash), all.WithHash(of.Spec.From.Hash))
 		}
 		all = append(all, e)
 	}

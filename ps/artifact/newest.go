@@ -37,7 +37,7 @@ const nameBytesMax = 255
 func MoveNewest(ctx context.Context, place string, choose func(current string) (string, error)) error {
 	return checkpoint.Update(ctx, place, NewestName, func(write func([]byte) error) error {
 		named, err := Newest(ctx, place)
-		if err != nil && !absent(place, err) && !errors.Is(err, errName) {
+		if err != nil && !noPointer(place, err) {
 			return err
 		}
 		name, err := InUse(ctx, place, named)
@@ -61,6 +61,9 @@ func MoveNewest(ctx context.Context, place string, choose func(current string) (
 		return write([]byte(name + "\n"))
 	})
 }
+
+// noPointer reports whether an error of Newest means that the store's pointer is missing or names nothing. The next model sets it.
+func noPointer(place string, err error) bool { return absent(place, err) || errors.Is(err, errName) }
 
 // errNoLinks says that a volume refuses symbolic links, as SMB shares and mounted buckets do, each with another error.
 var errNoLinks = errors.New("no symbolic link can be made")
@@ -88,7 +91,11 @@ func Newest(ctx context.Context, place string) (string, error) {
 			return nameIn(dir, target), nil
 		}
 	}
-	return readName(ctx, place, NewestName)
+	name, err := readName(ctx, place, NewestName)
+	if errors.Is(err, syscall.EISDIR) { // such as a working directory of that name
+		return "", fmt.Errorf("%s is a folder, and no pointer: %w", checkpoint.Join(place, NewestName), fs.ErrNotExist)
+	}
+	return name, err
 }
 
 // nameIn shortens the target of a link in dir to a plain name, if it is an entry of dir.
@@ -112,13 +119,19 @@ type Pointer struct {
 	Label string
 }
 
-// PointerAt returns the pointer that a location stands for: STORE or STORE/newest for the newest model, and
-// STORE/LABEL for a labelled one. It returns nil if the location is an artifact, and an error that wraps ErrNone if it
-// is none of these.
+// PointerAt returns the pointer that a location stands for: STORE or STORE/newest for the newest model, STORE/LABEL
+// for a labelled one, and the location of a Line for that line's. It returns nil if the location is an artifact, and an error that
+// wraps ErrNone if it is none of these.
 func PointerAt(ctx context.Context, location string) (*Pointer, error) {
+	if line := LineAt(location); line.Label != "" {
+		if _, err := Newest(ctx, line.Store); err == nil {
+			return line.Pointer(ctx)
+		}
+	}
 	above, last := checkpoint.Split(location, 1)
+	var aboveErr error
 	if last == NewestName { // before the link is followed, which would bypass withdrawals
-		if _, err := Newest(ctx, above); err == nil {
+		if _, aboveErr = Newest(ctx, above); aboveErr == nil {
 			return &Pointer{above, NewestName}, nil
 		}
 	}
@@ -128,15 +141,14 @@ func PointerAt(ctx context.Context, location string) (*Pointer, error) {
 	if !refused && !errors.Is(err, ErrNone) {
 		return nil, err
 	}
-	place := location
-	if last == NewestName {
-		place = above
-	}
-	_, newestErr := Newest(ctx, place)
+	_, newestErr := Newest(ctx, location)
 	if newestErr == nil {
-		return &Pointer{place, NewestName}, nil
+		return &Pointer{location, NewestName}, nil
 	}
-	if !absent(place, newestErr) && !(refused && errors.Is(newestErr, fs.ErrPermission)) {
+	if aboveErr != nil && !errors.Is(aboveErr, fs.ErrNotExist) { // the location is meant as a pointer, and cannot be read as one
+		newestErr = aboveErr
+	}
+	if !absent(location, newestErr) && !(refused && errors.Is(newestErr, fs.ErrPermission)) {
 		return nil, newestErr
 	}
 	if labels, err := Labels(ctx, above); err == nil && labels[last] != "" { // any folder may be above, with any labels.json

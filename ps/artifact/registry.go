@@ -113,7 +113,10 @@ func Restore(ctx context.Context, place, name string) error {
 	}
 	return MoveNewest(ctx, place, func(current string) (string, error) {
 		staged, err := Staged(ctx, place, name)
-		if err != nil || current != "" && (staged || CompareModels(place, name, current) <= 0) {
+		if err != nil || current == "" {
+			return name, err
+		}
+		if later, err := Precedes(ctx, place, current, name); err != nil || staged || !later {
 			return current, err
 		}
 		return name, nil
@@ -221,19 +224,25 @@ func Pinned(ctx context.Context, place string) ([]string, error) {
 }
 
 // Models returns the names of the complete models in a store, withdrawn or not, the oldest first.
-func Models(ctx context.Context, place string) (names []string, err error) {
+func Models(ctx context.Context, place string) ([]string, error) {
+	names, _, err := listModels(ctx, place)
+	return names, err
+}
+
+// listModels is Models, and also returns all files of the store.
+func listModels(ctx context.Context, place string) (names, files []string, err error) {
 	b, err := checkpoint.Open(ctx, place)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	files, err := b.List(ctx, "")
+	files, err = b.List(ctx, "")
 	for _, file := range files {
 		if name, ok := strings.CutSuffix(file, "/"+ManifestName); ok && checkName(name) == nil {
 			names = append(names, name)
 		}
 	}
 	slices.SortFunc(names, func(a, b string) int { return CompareModels(place, a, b) })
-	return names, err
+	return names, files, err
 }
 
 // CompareModels orders two models of a store by age: by number if they have numbers. People also fill stores by hand,
@@ -256,34 +265,6 @@ func CompareModels(place, a, b string) int {
 		return x.Compare(y)
 	}
 	return strings.Compare(a, b)
-}
-
-// Earlier returns the models before a name that are neither withdrawn nor staged, the latest first.
-func Earlier(ctx context.Context, place, name string) (earlier []string, err error) {
-	all, err := Models(ctx, place)
-	if errors.Is(err, fs.ErrPermission) {
-		all, err = probe(ctx, place, name)
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, other := range slices.Backward(all) {
-		if CompareModels(place, other, name) >= 0 {
-			continue
-		}
-		instead, err := Replacement(ctx, place, other)
-		if err != nil {
-			return nil, err
-		}
-		staged, err := Staged(ctx, place, other)
-		if err != nil {
-			return nil, err
-		}
-		if instead == "" && !staged {
-			earlier = append(earlier, other)
-		}
-	}
-	return earlier, nil
 }
 
 // probe finds the numbered models before a name without listing the store, the oldest first.

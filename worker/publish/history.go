@@ -2,9 +2,7 @@ package publish
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 
 	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/follower/corrections"
@@ -48,16 +46,14 @@ func Correct(ctx context.Context, models string, r *proto.FollowRequest) error {
 	})
 }
 
-// newestJob returns the job of a store's current model as a training from scratch, which tells whether its follower retrains.
+// newestJob returns the job of a line's newest model as a training from scratch, which tells whether its follower retrains.
 func newestJob(ctx context.Context, models string) (*job.Job, error) {
-	name, err := artifact.Newest(ctx, models)
-	if errors.Is(err, fs.ErrNotExist) {
-		return new(job.Job), nil
+	line := artifact.LineAt(models)
+	name, err := line.Newest(ctx)
+	if err != nil || name == "" {
+		return new(job.Job), err
 	}
-	if err != nil {
-		return nil, err
-	}
-	m, err := artifact.ManifestAt(ctx, checkpoint.Join(models, name))
+	m, err := artifact.ManifestAt(ctx, checkpoint.Join(line.Store, name))
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/report"
 )
@@ -86,7 +87,7 @@ func (e ledgerEntry) write(ctx context.Context, suffix, line string) error {
 
 // Begin implements follower.Storage.
 func (*Publisher) Begin(ctx context.Context, models, identity string) error {
-	return jobEntry(models, identity).begin(ctx)
+	return jobEntry(artifact.LineAt(models).Store, identity).begin(ctx)
 }
 
 // remember enters a model of an earlier version, which knew no ledger, before it is deleted.

@@ -27,7 +27,9 @@ func (*Publisher) Newest(ctx context.Context, location string) (string, error) {
 }
 
 // PublishJob implements follower.Storage.
-func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobStatus, from string) (string, error) {
+func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobStatus, from string, o follower.PublishOptions) (string, error) {
+	line := artifact.LineAt(models)
+	models = line.Store
 	m, err := finish.New(s, "")
 	if err != nil {
 		return "", err
@@ -36,10 +38,14 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 	if err != nil {
 		return "", err
 	}
+	next.label, next.keep, next.force = line.Label, cmp.Or(o.Keep, p.keep), o.Force || p.force
 	judge := func() (*report.Verdict, error) {
 		return p.judge(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_JUDGE_MODEL, Checkpoint: from, Models: models, Job: s, Once: true})
 	}
 	return p.publish(ctx, m, next, judge, func(name string) error {
+		if err := addJobFile(ctx, models, name, o.JobFile); err != nil {
+			return err
+		}
 		if err := p.add(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_ADD_MODEL, Checkpoint: from, Models: models, Name: name, Once: true}); err != nil {
 			return err
 		}
@@ -51,7 +57,7 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 // and add writes the model's folder.
 func (p *Publisher) publish(ctx context.Context, m *finish.Model, next *successor, judge func() (*report.Verdict, error), add func(name string) error) (string, error) {
 	// This spares the export of a model that comes too late. What counts is the same check when the pointer moves.
-	if current, err := next.current(ctx); err == nil && !p.force {
+	if current, err := next.current(ctx); err == nil && !next.force {
 		if was, err := next.check(ctx, current); err != nil {
 			return "", next.discard(ctx, err)
 		} else if was != "" {
@@ -68,7 +74,7 @@ func (p *Publisher) publish(ctx context.Context, m *finish.Model, next *successo
 		return "", err
 	}
 	if err := artifact.MoveNewest(ctx, next.models, func(current string) (string, error) {
-		if !p.force {
+		if !next.force {
 			if was, err := next.check(ctx, current); err != nil || was != "" {
 				return current, err
 			}
@@ -84,7 +90,7 @@ func (p *Publisher) publish(ctx context.Context, m *finish.Model, next *successo
 	if err != nil {
 		return "", err
 	}
-	if err := p.prune(ctx, next.models); err != nil { // who may not delete still publishes
+	if err := p.prune(ctx, next.models, next.keep); err != nil { // who may not delete still publishes
 		slog.Warn("old models are not deleted", "place", next.models, "error", err)
 	}
 	return location, nil
@@ -98,13 +104,13 @@ func (p *Publisher) admit(ctx context.Context, m *finish.Model, next *successor,
 		v, failure = judge()
 	}
 	current, err := next.current(ctx)
-	if err != nil && !p.force {
+	if err != nil && !next.force {
 		return err
 	}
-	if err := m.SetVerdict(ctx, v, failure, current != "" || m.Job.Spec.From != nil); err != nil && !p.force {
+	if err := m.SetVerdict(ctx, v, failure, current != "" || m.Job.Spec.From != nil); err != nil && !next.force {
 		return err
 	}
-	if m.Result.Gate.Failed() && !p.force {
+	if m.Result.Gate.Failed() && !next.force {
 		return follower.HeldBack(m.Result.Gate.Reasons())
 	}
 	if why := unjudged(m.Job, v, failure); why != "" && current != "" {
@@ -133,14 +139,14 @@ func unjudged(j *job.Job, v *report.Verdict, failure error) string {
 // PublishRun is PublishJob for the model of a finished run, whose cluster is gone. With a label, the model gets that and does not
 // become the current one. A model that another job has published after began holds it back; a zero began stands for now.
 func (p *Publisher) PublishRun(ctx context.Context, models, label string, m *finish.Model, began time.Time) (location string, err error) {
-	if err := follower.CheckModels(ctx, models); err != nil {
+	if err := follower.CheckModels(ctx, artifact.Line{Store: models, Label: label}.Location()); err != nil {
 		return "", err
 	}
 	next, err := newSuccessor(ctx, models, m, began)
 	if err != nil {
 		return "", err
 	}
-	next.label = label
+	next.label, next.keep, next.force = label, p.keep, p.force
 	if current, err := next.current(ctx); err == nil && current != "" && began.IsZero() { // this machine's clock is not the store's
 		if next.began, err = artifact.PublishedAt(ctx, checkpoint.Join(models, current)); err != nil {
 			next.began = time.Now() // the model is damaged

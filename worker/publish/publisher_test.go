@@ -58,7 +58,7 @@ func TestOldModelsGoWithTheirCheckpointsOnlyWhenAsked(t *testing.T) {
 		1: {"000001", "000003", "checkpoints/c/7"},
 	} {
 		place := placeWith(t, nil, result("b"), result("c"))
-		if err := New(keep, false).prune(t.Context(), place); err != nil {
+		if err := new(Publisher).prune(t.Context(), place, keep); err != nil {
 			t.Fatal(err)
 		}
 		var got []string
@@ -77,8 +77,8 @@ func TestOldModelsGoWithTheirCheckpointsOnlyWhenAsked(t *testing.T) {
 func TestPruningSparesModelsInUse(t *testing.T) {
 	ctx := t.Context()
 	place := placeWith(t, result("a"), result("b"), result("c"), result("d"), result("e"), result("f"))
-	if err := errors.Join(artifacttest.SetNewest(ctx, place, "000006"), artifact.SetLabel(ctx, place, "stable", "000001"), withdrawLater(ctx, place, "000004"),
-		New(2, false).prune(ctx, place)); err != nil {
+	if err := errors.Join(artifacttest.SetNewest(ctx, place, "000006"), artifact.SetLabel(ctx, place, "stable", "000001"), withdrawLater(ctx, artifact.Line{Store: place}, "000004"),
+		new(Publisher).prune(ctx, place, 2)); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := artifact.Models(ctx, place); err != nil || !slices.Equal(got, []string{"000001", "000003", "000004", "000005", "000006"}) {

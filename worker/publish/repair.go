@@ -10,13 +10,14 @@ import (
 	"path"
 	"slices"
 
-	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
 // Repair implements follower.Storage.
 func (p *Publisher) Repair(ctx context.Context, models string, kept map[string]string) (repaired []string, err error) {
+	line := artifact.LineAt(models)
+	models = line.Store
 	all, err := artifact.ReadLineage(ctx, models)
 	if err != nil {
 		return nil, err
@@ -41,7 +42,7 @@ func (p *Publisher) Repair(ctx context.Context, models string, kept map[string]s
 		}
 		why := errors.New("later models need its other files")
 		if !needed[e.Name] {
-			why = p.add(ctx, &proto.RemoteTask{Kind: proto.RemoteTask_KIND_ADD_MODEL, Checkpoint: kept[e.Name], Models: models, Name: e.Name})
+			why = p.addToLine(ctx, line, e.Name, kept[e.Name])
 		}
 		switch {
 		case why == nil:
@@ -66,7 +67,7 @@ func fallback(all artifact.Lineage, name string) string {
 		folders[path.Dir(f.Name)] = true
 	}
 	for _, other := range slices.Backward(all[:slices.Index(all, e)]) {
-		if other.Manifest != nil && other.Withdrawn() == nil && !slices.ContainsFunc(other.Files(), func(f checkpoint.Base) bool { return folders[path.Dir(f.Name)] }) {
+		if other.Manifest != nil && !other.Staged && other.Withdrawn() == nil && !slices.ContainsFunc(other.Files(), func(f checkpoint.Base) bool { return folders[path.Dir(f.Name)] }) {
 			return other.Name
 		}
 	}

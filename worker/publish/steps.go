@@ -129,6 +129,9 @@ func (*Publisher) Findings(ctx context.Context, model string) ([]byte, error) {
 // warnIfSuperseded adds a warning to the result of a published model that is not its store's current one.
 func warnIfSuperseded(ctx context.Context, model string, r *report.Result) error {
 	models, name := checkpoint.Split(model, 1)
+	if staged, err := artifact.Staged(ctx, models, name); staged || err != nil {
+		return err // it was published under a label
+	}
 	current, err := artifact.Newest(ctx, models)
 	if err == nil && current != name {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("%s as model %s, and the later model %s stays current: "+

@@ -32,6 +32,9 @@ type successor struct {
 	spent []string
 	// label is put on the model instead of making it the current one, or "".
 	label string
+	// keep and force are as for New.
+	keep  int
+	force bool
 }
 
 // newSuccessor reads what a store knows of a job that is done.
@@ -108,6 +111,9 @@ func (s *successor) takeName(ctx context.Context, r *report.Result) (err error) 
 		if err := artifact.Stage(ctx, s.models, s.name); err != nil {
 			return err
 		}
+		if err := (artifact.Line{Store: s.models, Label: s.label}).Add(ctx, s.name); err != nil {
+			return err
+		}
 	}
 	return hashEntry(s.models, s.hash).begin(ctx)
 }
@@ -137,6 +143,13 @@ func (s *successor) check(ctx context.Context, current string) (was string, err 
 		return "", err
 	}
 	now, parent := all.Named(current), all.WithHash(s.from)
+	// A follower publishes all the time, and has all data, so its challengers need not keep up with it.
+	challenges := false
+	if now != nil && s.label != "" {
+		if challenges, err = now.Line.Followed(ctx); err != nil {
+			return "", err
+		}
+	}
 	switch gone := parent.Withdrawn(); {
 	case gone != nil:
 		return "", follower.HeldBack{"it continues from model " + gone.Name + ", which is withdrawn"}
@@ -146,7 +159,7 @@ func (s *successor) check(ctx context.Context, current string) (was string, err 
 		return "", nil
 	case s.repeated, current != s.name && now.Descends(s.name):
 		return s.name, nil
-	case now.Manifest != nil && (now.Manifest.StateHash == s.from || now.Manifest.StateHash == s.hash):
+	case challenges, now.Manifest != nil && (now.Manifest.StateHash == s.from || now.Manifest.StateHash == s.hash):
 		return "", nil
 	case parent != nil && !slices.Contains(slices.Collect(maps.Values(labels)), parent.Name):
 		return "", follower.HeldBack{"it continues from model " + parent.Name + ", and would lose the data of the current model " + current + ": train it again from the store"}
@@ -171,7 +184,7 @@ func (s *successor) record(ctx context.Context) (string, error) {
 			return checkpoint.Join(s.models, s.name), err
 		}
 	}
-	err := artifact.Unstage(ctx, s.models, s.name)
+	err := artifact.JoinMainLine(ctx, s.models, s.name)
 	if err == nil {
 		err = s.job.write(ctx, publishedFile, s.name)
 	}

@@ -151,7 +151,7 @@ type WarmStart struct {
 	Checkpoint string
 	// Artifact is the location itself if that has a manifest, even that of a checkpoint.
 	Artifact string
-	// Home is that of Resolved.
+	// Home is that of Resolved, or the folder in that store of the model's follower.
 	Home string
 }
 
@@ -175,10 +175,28 @@ func ResolveWarmStart(ctx context.Context, location string) (w WarmStart, err er
 			return w, missing
 		}
 	}
-	if w.Checkpoint, err = CheckpointOf(ctx, r.Home, trained.Hash); w.Checkpoint == "" {
+	if r.Pointer != nil {
+		if w.Home, err = homeOf(ctx, r.Pointer.Store, w.Artifact); err != nil {
+			return w, err
+		}
+	}
+	if w.Checkpoint, err = CheckpointOf(ctx, w.Home, trained.Hash); w.Checkpoint == "" {
 		err = cmp.Or(err, missing)
 	}
 	return w, err
+}
+
+// homeOf returns the place that has the checkpoints of a store's model: the folder of its follower, or else the store.
+func homeOf(ctx context.Context, store, model string) (string, error) {
+	_, name := checkpoint.Split(model, 1)
+	line, err := artifact.LineOf(ctx, store, name)
+	if err != nil || line.Label == "" {
+		return store, err
+	}
+	if followed, err := line.Followed(ctx); err != nil || !followed {
+		return store, err
+	}
+	return line.Location(), nil
 }
 
 // hashAt reads the hash of the artifact at a location.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trained"
 	"github.com/fathom-train/fathom/worker/untrained"
@@ -34,7 +35,10 @@ spec: {defaults: none, data: {format: csv, train: [a.csv], fields: [{name: user}
 		{files: "job.json result.json", hint: "fathom export --checkpoint", home: true},
 		{files: "changes.json", hint: "apply them first"},
 	} {
-		dir := t.TempDir()
+		dir := filepath.Join(t.TempDir(), artifact.NewestName) // which is not taken for the pointer of a store
+		if err := os.Mkdir(dir, 0o755); err != nil {
+			t.Fatal(err)
+		}
 		for name := range strings.FieldsSeq(c.models) {
 			if _, err := untrained.Write(t.Context(), filepath.Join(dir, name), j, func(func(*dataset.Batch) bool) {}); err != nil {
 				t.Fatal(err)

@@ -26,7 +26,7 @@ func OpenStore(ctx context.Context, location string) (Store, error) {
 		return Store{}, fault.Input(fmt.Errorf("%s is not a model store: it has no pointer %q", location, artifact.NewestName))
 	case err != nil:
 		return Store{}, err
-	case p == nil || p.Label != artifact.NewestName:
+	case p == nil || p.Label != artifact.NewestName && artifact.LineAt(location).Label == "":
 		return Store{}, fault.Input(fmt.Errorf("%s is a single model: name the store that contains it", location))
 	}
 	return Store{r.Pointer.Store}, nil
@@ -213,20 +213,6 @@ func (s Store) usable(ctx context.Context, version string) (string, error) {
 		return "", fault.Input(fmt.Errorf("version %s is withdrawn: fathom store restore undoes that", name))
 	}
 	return name, s.check(ctx, name)
-}
-
-// Promote makes a version the current one, unless a later one is.
-func (s Store) Promote(ctx context.Context, version string) error {
-	name, err := s.usable(ctx, version)
-	if err != nil {
-		return err
-	}
-	return artifact.MoveNewest(ctx, s.place, func(current string) (string, error) {
-		if artifact.CompareModels(s.place, name, current) < 0 {
-			return "", fault.Input(fmt.Errorf("version %s is older than the current version %s: withdraw that with fathom store back, or publish the run again", name, current))
-		}
-		return name, artifact.Unstage(ctx, s.place, name)
-	})
 }
 
 // Unlabel removes a label.

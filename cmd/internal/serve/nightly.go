@@ -8,6 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/follower/caughtup"
 	"github.com/fathom-train/fathom/proto/ctxtime"
+	"github.com/fathom-train/fathom/ps/artifact"
 )
 
 // The metrics that a server exports for the follower of its store, which may run only at night.
@@ -31,7 +32,14 @@ func (f *followed) watchFollower(ctx context.Context) {
 func (f *followed) readFollower(ctx context.Context) error {
 	ctx, cancel := f.store.within(ctx)
 	defer cancel()
-	s, err := caughtup.Read(ctx, f.store.pointer.Store)
+	champion, _, err := artifact.Champion(ctx, f.store.pointer.Store)
+	if err != nil {
+		return err
+	}
+	s, err := caughtup.Read(ctx, champion.Location())
+	if s == nil && err == nil && champion.Label != "" { // the current model was trained once, and the main line's follower tells of that
+		s, err = caughtup.Read(ctx, champion.Store)
+	}
 	if err == nil {
 		f.follower.Store(s)
 	}

@@ -1,6 +1,7 @@
 package train
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -46,8 +47,11 @@ func (p *Publication) Check(ctx context.Context) (err error) {
 	if p.Store == "" {
 		return fault.Input(errors.New("the name of the model store is empty: give a directory or a URL"))
 	}
+	if line := artifact.LineAt(p.Store); line.Label != "" {
+		p.Store, p.Label = line.Store, cmp.Or(p.Label, line.Label)
+	}
 	if p.Store, err = bucket.Absolute(p.Store); err == nil {
-		err = follower.CheckModels(ctx, p.Store)
+		err = follower.CheckModels(ctx, artifact.Line{Store: p.Store, Label: p.Label}.Location())
 	}
 	if err != nil && !bucket.Passing(err, false) {
 		return fault.Input(err)

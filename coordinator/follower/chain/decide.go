@@ -14,6 +14,8 @@ type Table struct {
 	Settled, Present []File
 	// Periods says that the files may change in any way. Otherwise they are a list that only grows, as those of an event log.
 	Periods bool
+	// OnlyUpdates says that the follower does not retrain, so nothing can be left to a retraining.
+	OnlyUpdates bool
 	// Delay is how long records wait for their labels, and Calm how long no job has failed.
 	Delay, Calm time.Duration
 	// Edited is the number of the last link that was made before the job was last changed.
@@ -90,6 +92,7 @@ func (c Chain) Decide(t Table) *Plan {
 	}
 	p.finishShortDays()
 	p.retakeWhatLasts()
+	p.learnWhatHasPassed()
 	p.holdWhatIsOverdue()
 	return p
 }
@@ -249,11 +252,32 @@ func (p *Plan) retakeWhatLasts() {
 		weekAgo := timespan.Span{Oldest: span.Oldest - 7*daySeconds, Newest: span.Newest - 7*daySeconds}
 		alike := func(other Decision) bool { return other.State == Unusual && spanOf(other.Files).SameDay(weekAgo) }
 		if d.Action == Nothing && slices.ContainsFunc(p.Decisions, alike) {
-			d.Action, d.Reason = Update, "it is unusual, as was the same day of the week before, and so counts as ordinary"
-			for i := range d.Files {
-				d.Files[i].Overruled = true
-			}
+			d.overrule("it is unusual, as was the same day of the week before, and so counts as ordinary")
 		}
+	}
+}
+
+// learnWhatHasPassed gives unusual periods the update that stands in for a retraining. It waits until a later model has shown that
+// the change did not last, and until a new period can follow at once, which sets the level of the predictions right again.
+func (p *Plan) learnWhatHasPassed() {
+	head := p.chain.Head()
+	if !p.OnlyUpdates || head == nil {
+		return
+	}
+	follows := false
+	for i, d := range slices.Backward(p.Decisions) {
+		follows = follows || d.State == New && d.Action == Update
+		if follows && d.Action == Nothing && d.State.In(Unusual, Unfinished) && d.linked[0].link.Number < head.Number {
+			p.Decisions[i].overrule("it is unusual, and is learned by an update because this follower does not retrain")
+		}
+	}
+}
+
+// overrule gives the files an update that the gate cannot stop.
+func (d *Decision) overrule(reason string) {
+	d.Action, d.Reason = Update, reason
+	for i := range d.Files {
+		d.Files[i].Overruled = true
 	}
 }
 

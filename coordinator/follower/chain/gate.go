@@ -9,7 +9,7 @@ import (
 const heldBack = "held back by the publishing gate"
 
 // unusual replaces it if none of them is damaged.
-const unusual = "unusual, and left to the next retraining"
+const unusual = "unusual, and left to a later update or retraining"
 
 // Rejection is why the publishing gate has stopped a job.
 type Rejection struct {

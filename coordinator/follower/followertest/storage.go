@@ -36,6 +36,10 @@ func (Storage) Observe(*proto.JobStatus)                                        
 func (Storage) Report(context.Context, *proto.RemoteTask) error                     { return nil }
 func (Storage) Findings(context.Context, string) ([]byte, error)                    { return nil, nil }
 
+func (Storage) TakeNumber(_ context.Context, _ string, least uint64) (uint64, error) {
+	return least, nil
+}
+
 func (Storage) History(context.Context, follower.HistoryOrder) (follower.History, error) {
 	return follower.History{}, nil
 }

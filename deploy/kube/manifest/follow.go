@@ -25,6 +25,8 @@ type Publish struct {
 	Keep   uint
 	// Force publishes the model even if it fails the publishing gate.
 	Force bool
+	// JobFile is the text that the store keeps beside the model, for later updates.
+	JobFile string
 }
 
 // args are those of a coordinator that is to publish.

@@ -83,6 +83,9 @@ func (r render) claims() (all []any) {
 // JobFile is the key of the job in its ConfigMap, and the file's name.
 const JobFile = "job.json"
 
+// SourceFile is the key of the job file that JobFile was resolved from. It is there if the job's model is to be published.
+const SourceFile = "source.yaml"
+
 // FollowedFile is the key of the job file whose files a cluster follows, if it does.
 const FollowedFile = "followed.yaml"
 
@@ -96,6 +99,9 @@ func (r render) configMap() Object {
 		panic(err) // it was just encoded
 	}
 	data := Object{JobFile: text.String()}
+	if r.o.Publish.JobFile != "" {
+		data[SourceFile] = r.o.Publish.JobFile
+	}
 	if r.o.Follow != nil {
 		data[FollowedFile] = r.o.Follow.Text
 	}

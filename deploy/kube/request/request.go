@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
@@ -75,11 +76,26 @@ func (r Request) Resolve() (_ *Job, err error) {
 			return nil, fault.Input(errors.New("--publish publishes one model: name one seed (train.seed)"))
 		}
 		o.Publish = manifest.Publish{Models: l.Publish, Keep: uint(l.KeepModels), Force: l.ForcePublish}
+		if o.Publish.JobFile, err = r.publishedFile(); err != nil {
+			return nil, err
+		}
 	}
 	if j.Job, err = j.planner.planShards(j.Job, j.Followed); err != nil {
 		return nil, err
 	}
 	return j, nil
+}
+
+// publishedFile returns the job file that goes into the model store, if there is one. It lacks the settings of the launch.
+func (r Request) publishedFile() (string, error) {
+	if r.Launch.Publish == "" {
+		return "", nil
+	}
+	text, err := jobfile.Standalone(r.File, r.Text, r.Sets)
+	if err == nil {
+		text, err = job.WithoutResource(r.File, text)
+	}
+	return string(text), err
 }
 
 // options has the settings that need no planning.
@@ -212,7 +228,7 @@ func (j *Job) Serving(namespace string) (*manifest.Serving, error) {
 	least := cmp.Or(s.Least, min(2, cmp.Or(s.Most, 2)))
 	memory := roundUp(2*cmp.Or(o.Requests.ServerMemory, o.ServerMemory), gib)
 	return &manifest.Serving{
-		Name: j.Metadata.Name, Namespace: namespace, Image: l.Image, Model: l.Publish,
+		Name: j.Metadata.Name, Namespace: namespace, Image: l.Image, Model: artifact.LineAt(l.Publish).Store,
 		EnvSecret: l.EnvSecret, CASecret: l.CASecret, Issuer: l.Issuer, Labels: o.Labels, Patches: o.Patches,
 		Catalog: s.Catalog, Events: s.Events, EventsRedis: s.EventsRedis, Plain: s.Plain, Clients: s.AllowNamespace,
 		EventsFlush: time.Duration(s.EventsFlush) * time.Second, Split: s.Split, SplitBy: s.SplitBy, LogRequests: s.LogRequests, LogSample: s.LogSample,

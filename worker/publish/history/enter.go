@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/follower/chain"
+	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/gate"
 	"github.com/fathom-train/fathom/worker/report"
@@ -34,7 +35,7 @@ func (f *file) catchUp(ctx context.Context, order follower.HistoryOrder, newest 
 		}
 		j := &follower.Judged{Link: l, Checkpoint: l.Checkpoint}
 		if l.Checkpoint != "" && l.Number <= newest { // the checkpoints may lie where a reader of the store cannot reach them
-			j.Checkpoint = checkpoint.Join(order.Models, l.Name())
+			j.Checkpoint = checkpoint.Join(artifact.LineAt(order.Models).Store, l.Name())
 		}
 		if err := f.enter(ctx, j); err != nil {
 			return err

@@ -94,10 +94,10 @@ func read(ctx context.Context, models string) (*file, []byte, error) {
 	return f, text, nil
 }
 
-// newest is the number of the store's current model, or 0 if it has none with a number.
+// newest is the number of the follower's newest published model, or 0 if it has none with a number.
 func newest(ctx context.Context, models string) (uint64, error) {
-	name, err := artifact.Newest(ctx, models)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	name, err := artifact.LineAt(models).Newest(ctx)
+	if err != nil {
 		return 0, err
 	}
 	if number, err := strconv.ParseUint(name, 10, 64); err == nil {
@@ -123,7 +123,7 @@ func (f *file) update(ctx context.Context, order follower.HistoryOrder, newest u
 		if l.State != chain.Trained || l.Number <= newest || l.Checkpoint == "" {
 			continue
 		}
-		instead, err := artifact.Replacement(ctx, order.Models, l.Name())
+		instead, err := artifact.Replacement(ctx, artifact.LineAt(order.Models).Store, l.Name())
 		if err != nil {
 			return err
 		}

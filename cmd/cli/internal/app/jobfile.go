@@ -4,12 +4,16 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/fathom-train/fathom/cmd/internal/train/shortjob"
 	"github.com/fathom-train/fathom/deploy/jobfile"
+	"github.com/fathom-train/fathom/deploy/kube/manifest"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 )
@@ -67,19 +71,26 @@ func (a *App) LoadGiven(path string, sets []string) (*job.Job, job.Given, error)
 }
 
 // LoadSubmitted is LoadJob for a coordinator, whose file on Kubernetes is a resolved job. That omits settings that are zero or
-// false, which would get their defaults if it were resolved again.
-func (a *App) LoadSubmitted(path string, sets []string) (*job.Job, error) {
+// false, which would get their defaults if it were resolved again. jobFile is what a model store keeps for later updates. That of a
+// resolved job lies beside it, if anywhere.
+func (a *App) LoadSubmitted(path string, sets []string) (j *job.Job, jobFile []byte, err error) {
 	s, err := a.Source(path, sets)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	text, sets := s.Text, s.Sets
 	var compact bytes.Buffer
 	if j, err := job.FromJSON(text); err == nil && len(sets) == 0 && json.Compact(&compact, text) == nil && bytes.Equal(compact.Bytes(), j.JSON()) {
-		return j, nil
+		if jobFile, err = os.ReadFile(filepath.Join(filepath.Dir(path), manifest.SourceFile)); errors.Is(err, fs.ErrNotExist) {
+			err = nil
+		}
+		return j, jobFile, err
 	}
-	j, _, err := jobfile.Resolve(path, text, sets)
-	return j, err
+	if j, _, err = jobfile.Resolve(path, text, sets); err != nil {
+		return nil, nil, err
+	}
+	jobFile, err = jobfile.Standalone(path, text, sets)
+	return j, jobFile, err
 }
 
 // TellOf warns of a job's settings.

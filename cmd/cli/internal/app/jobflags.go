@@ -20,6 +20,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/ps/artifact"
 )
 
 // JobFlags say what to train and where its model goes. run, submit, launch and manifest share them.
@@ -27,9 +28,11 @@ type JobFlags struct {
 	Sets []string
 	From string
 	// Model is the checkpoint or the artifact that from stands for, once FindModel has looked.
-	Model   string
-	Follow  bool
+	Model  string
+	Follow bool
+	// Publish is a model store. Once the flags are checked, it is the location of the line that --publish-label names there.
 	Publish string
+	label   string
 	Keep    uint
 	NewOnly bool
 	// Force overrules the publishing gate for a job that is trained once.
@@ -43,8 +46,8 @@ type JobFlags struct {
 // PublishesJobs is how --publish is described by the commands that also publish a job without --follow.
 const PublishesJobs = "URL of the model store to publish to; each model gets a numbered folder with result.json and report.html"
 
-// FromAnywhere describes --from for the commands that call FindModel.
-const FromAnywhere = "warm start from this model: a checkpoint, an artifact, a model store, or the working directory of an earlier run"
+// fromAnywhere describes --from for the commands that call FindModel.
+const fromAnywhere = "warm start from this model: a checkpoint, an artifact, a model store, or the working directory of an earlier run"
 
 // Add declares the flags, with the descriptions of --from and --publish.
 func (f *JobFlags) Add(cmd *cobra.Command, from, publish string) {
@@ -53,6 +56,48 @@ func (f *JobFlags) Add(cmd *cobra.Command, from, publish string) {
 	cmd.Flags().StringVar(&f.From, "from", "", from)
 	cmd.Flags().BoolVar(&f.Follow, "follow", false, "continual training: train once on every new file that matches spec.data.train, and publish a model after each (see fathom follow)")
 	f.AddModels(cmd, publish)
+	cmd.Flags().StringVar(&f.label, "publish-label", "", LabelsModel)
+	f.AddForce(cmd)
+}
+
+// AddWithData is Add for run and submit, which read the data here. They also take the flags of fathom init, and the cluster's sizes.
+func (f *JobFlags) AddWithData(cmd *cobra.Command, publish string) {
+	f.Guess = new(GuessFlags)
+	f.Guess.AddLabel(cmd)
+	f.Add(cmd, fromAnywhere, publish)
+	AddSizes(cmd)
+	f.Guess.Add(cmd)
+}
+
+// Complete checks the flags of AddWithData, and adds those that stand for a setting to the Sets.
+func (f *JobFlags) Complete(cmd *cobra.Command) error {
+	if err := f.Check(cmd, "new-only"); err != nil {
+		return err
+	}
+	for _, name := range []string{"force-publish", "keep-models"} {
+		if cmd.Flags().Changed(name) && !cmd.Flags().Changed("publish") && !f.Follow {
+			return fault.Input(fmt.Errorf("--%s is for --publish or --follow", name))
+		}
+	}
+	f.Sets = slices.Concat(f.Sets, f.Guess.LabelSets(), SizeSets(cmd))
+	return f.applyLabel(cmd)
+}
+
+// applyLabel lets Publish name the line of --publish-label.
+func (f *JobFlags) applyLabel(cmd *cobra.Command) error {
+	switch {
+	case !cmd.Flags().Changed("publish-label"):
+		return nil
+	case f.Publish == "":
+		return fault.Input(errors.New("--publish-label is for --publish: name the model store that has the current model"))
+	case f.label == "":
+		return fault.Input(errors.New("--publish-label is empty: give a label such as canary, or leave the flag out"))
+	}
+	if err := artifact.CheckLabel(f.label); err != nil {
+		return fault.Input(err)
+	}
+	f.Publish = artifact.Line{Store: artifact.LineAt(f.Publish).Store, Label: f.label}.Location()
+	return nil
 }
 
 // FindModel looks up the checkpoint or the artifact that --from stands for.
@@ -191,7 +236,6 @@ func SizeSets(cmd *cobra.Command) (sets []string) {
 // AddForPods is Add for the commands that render pods. They publish any job, and their coordinators look --from up.
 func (f *JobFlags) AddForPods(cmd *cobra.Command) {
 	f.Add(cmd, "URL of the model to warm-start from: a checkpoint, an artifact or a model store", PublishesJobs)
-	f.AddForce(cmd)
 }
 
 // CheckForPods refuses flags that are given without a usable value, as by a variable that is not set.
@@ -202,9 +246,11 @@ func (f *JobFlags) CheckForPods(cmd *cobra.Command) error {
 		}
 	}
 	if cmd.Flags().Changed("publish") && !f.Follow {
-		return request.InBucket(f.Publish, "--publish needs the URL of a bucket,")
+		if err := request.InBucket(f.Publish, "--publish needs the URL of a bucket,"); err != nil {
+			return err
+		}
 	}
-	return nil
+	return f.applyLabel(cmd)
 }
 
 // Request is what a coordinator is asked to follow.

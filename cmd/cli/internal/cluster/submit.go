@@ -7,14 +7,15 @@ import (
 	"path/filepath"
 
 	"github.com/spf13/cobra"
+	protobuf "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/cmd/internal/train"
+	"github.com/fathom-train/fathom/cmd/internal/train/shortjob"
 	"github.com/fathom-train/fathom/deploy/jobfile"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
@@ -28,7 +29,7 @@ func NewSubmit(a *app.App) *cobra.Command {
 		Short: "Submit a job to a running cluster and print its name",
 		Args:  cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := flags.Check(cmd, "keep-models", "new-only"); err != nil {
+			if err := flags.Complete(cmd); err != nil {
 				return err
 			}
 			if err := flags.FindModel(cmd.Context(), a.Warnf); err != nil {
@@ -51,9 +52,15 @@ func NewSubmit(a *app.App) *cobra.Command {
 			if flags.Publish != "" && len(j.PerSeed()) > 1 {
 				return fault.Input(errors.New("--publish takes one model, and spec.train.seeds trains several: give one seed"))
 			}
+			request, err := publishing(args[0], s, &flags)
+			if err != nil {
+				return err
+			}
 			return a.WithControl(&f, func(c control.API) error {
 				for _, one := range j.PerSeed() {
-					if err := submitJob(cmd.Context(), a, c, train.OnStandingCluster(one, given), flags.Publish, f.Output); err != nil {
+					request := protobuf.CloneOf(request)
+					request.Spec = train.OnStandingCluster(one, given).JSON()
+					if err := submitJob(cmd.Context(), a, c, request, f.Output); err != nil {
 						return err
 					}
 				}
@@ -62,7 +69,7 @@ func NewSubmit(a *app.App) *cobra.Command {
 		},
 	}
 	f.Add(cmd)
-	flags.Add(cmd, app.FromAnywhere, "directory or "+app.PublishesJobs)
+	flags.AddWithData(cmd, "directory or "+app.PublishesJobs)
 	return cmd
 }
 
@@ -92,15 +99,24 @@ func submitFollowing(ctx context.Context, a *app.App, path string, sets []string
 	})
 }
 
-// submitJob hands over one job and prints its name.
-func submitJob(ctx context.Context, a *app.App, c control.API, j *job.Job, models string, o app.Output) error {
-	if models != "" && !bucket.IsURL(models) {
-		var err error
-		if models, err = filepath.Abs(models); err != nil {
-			return err
+// publishing returns a request without its spec, which says where and how the job's model is published.
+func publishing(path string, s shortjob.Whole, flags *app.JobFlags) (r *proto.SubmitRequest, err error) {
+	r = &proto.SubmitRequest{Publish: flags.Publish, KeepModels: uint32(flags.Keep), ForcePublish: flags.Force}
+	if r.Publish == "" {
+		return r, nil
+	}
+	if !bucket.IsURL(r.Publish) {
+		if r.Publish, err = filepath.Abs(r.Publish); err != nil {
+			return nil, err
 		}
 	}
-	name, err := enqueue(ctx, a, c, &proto.SubmitRequest{Spec: j.JSON(), Publish: models})
+	r.JobFile, err = jobfile.Standalone(path, s.Text, s.Sets)
+	return r, err
+}
+
+// submitJob hands over one job and prints its name.
+func submitJob(ctx context.Context, a *app.App, c control.API, request *proto.SubmitRequest, o app.Output) error {
+	name, err := enqueue(ctx, a, c, request)
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,10 @@ number or a label. See docs/serving.md.`,
 	},
 		storeCommand(a, "list STORE", cobra.ExactArgs(1), "List the versions, and show which are current, labelled or withdrawn", "", nil),
 		newStorePublish(a),
-		storeCommand(a, "promote STORE VERSION", cobra.ExactArgs(2), "Make a version that was published under a label the current one", "",
+		storeCommand(a, "promote STORE VERSION", cobra.ExactArgs(2), "Make a version that was published under a label the current one",
+			`In a store with a follower, the two exchange their roles: the label goes to the former
+current version, and each follower goes on with the same command. Promoting the label
+again undoes that, so name the version's number in scripts that may retry.`,
 			func(ctx context.Context, s trained.Store, args []string) error { return s.Promote(ctx, args[0]) }),
 		storeCommand(a, "back STORE [VERSION]", cobra.RangeArgs(1, 2), "Roll back: withdraw a version, by default the current one",
 			`The latest earlier version that is intact replaces it for fathom serve, predict and

@@ -60,11 +60,11 @@ func NewCoordinator(a *app.App) *cobra.Command {
 			}
 			if submit != "" {
 				cfg.Publish = models.Publish
-				j, err := a.LoadSubmitted(submit, sets)
+				j, jobFile, err := a.LoadSubmitted(submit, sets)
 				if err != nil {
 					return nil, nil, err
 				}
-				cfg.Submit = j.JSON()
+				cfg.Submit, cfg.JobFile = j.JSON(), jobFile
 			}
 			if followed != "" {
 				text, err := os.ReadFile(followed)

@@ -284,7 +284,7 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 		s.newest = f.GetNewest()
 		for _, l := range f.GetLinks() {
 			if l.GetModel() == s.newest && s.newest != "" {
-				e := Event{Kind: Model, Job: l.GetJob(), Model: checkpoint.Join(f.GetModels(), s.newest), StateHash: l.GetStateHash(), Files: l.GetCount(), Earlier: s.earlier[l.GetNumber()]}
+				e := Event{Kind: Model, Job: l.GetJob(), Model: checkpoint.Join(artifact.LineAt(f.GetModels()).Store, s.newest), StateHash: l.GetStateHash(), Files: l.GetCount(), Earlier: s.earlier[l.GetNumber()]}
 				e.joined = starts && e.Earlier // a follower that starts again points to its last model, which is no news
 				e.Days = publishedDays(f, history, s.daysTold, l.GetNumber())
 				s.daysTold = max(s.daysTold, l.GetNumber())

@@ -38,15 +38,7 @@ func (w Whole) Store(path, dir string) error {
 
 // standalone returns the text that Store writes.
 func (w Whole) standalone(path string) ([]byte, error) {
-	j, _, err := jobfile.Resolve(path, w.Text, w.Sets)
-	if err != nil {
-		return nil, err
-	}
-	source, err := job.NewSource(path, w.Text, w.Sets)
-	if err != nil {
-		return nil, err
-	}
-	return source.Standalone(j.Spec.Data.Root, j.Spec.Checkpoint.Dir)
+	return jobfile.Standalone(path, w.Text, w.Sets)
 }
 
 // earlierJob returns the job of the run in a working directory, or of a model that a run has published, for the files of a short job.

@@ -112,7 +112,8 @@ def catch_up(
         workdir: The directory that keeps the job and the models from call to call. The default for a folder is FOLDER-run.
         types: Overrides the types of columns, as in {"zip": "categorical"}.
         settings: Any settings of the job file, as for `train`.
-        **options: Flags of the command, such as publish="s3://models/clicks" or keep_models=14.
+        **options: Flags of the command, such as publish="s3://models/clicks" or keep_models=14. With publish_label="canary" as well,
+            the follower keeps a challenger in that store up to date, and returns the challenger.
     """
     if not isinstance(data, str | os.PathLike):
         raise InputError("catch_up follows files: name their folder or a job file, or give a table to Model.update")
