@@ -17,6 +17,8 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/ps/artifact"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
 )
 
@@ -37,6 +39,8 @@ type caughtUpEvent struct {
 	Abandoned []string `json:"abandoned,omitempty"`
 	// NewestDay is the time of the newest records that a published model has.
 	NewestDay time.Time `json:"newest_day,omitzero"`
+	// Challenger is STORE/LABEL if the newest model has a label in place of being the current one.
+	Challenger string `json:"challenger,omitempty"`
 }
 
 // brief reports whether a run leaves out the lines that are the same every night.
@@ -79,6 +83,14 @@ func tellCaughtUp(ctx context.Context, a *app.App, f *proto.Follower, j *job.Job
 	if err != nil {
 		return err
 	}
+	role, err := artifact.LineAt(f.GetModels()).Pointer(ctx)
+	if err != nil {
+		return err
+	}
+	var challenger, labelled string
+	if role.Label != artifact.NewestName {
+		challenger, labelled = checkpoint.Join(role.Store, role.Label), "; it is the challenger, with the label "+role.Label
+	}
 	var warnings []string
 	for _, file := range up.GetGrowing() {
 		warnings = append(warnings, fmt.Sprintf("%s: %s is still being written, and is left to the next run", f.GetName(), file))
@@ -89,12 +101,12 @@ func tellCaughtUp(ctx context.Context, a *app.App, f *proto.Follower, j *job.Job
 	}
 	if o == app.OutputJSON {
 		a.Warn(warnings...)
-		if err := app.WriteLine(a.Out, caughtUpEvent{"caught_up", dir, f.GetModels(), f.GetNewest(), up.GetStuck(), up.GetGrowing(), table.Abandoned, stands.NewestDay}); err != nil {
+		if err := app.WriteLine(a.Out, caughtUpEvent{"caught_up", dir, f.GetModels(), f.GetNewest(), up.GetStuck(), up.GetGrowing(), table.Abandoned, stands.NewestDay, challenger}); err != nil {
 			return err
 		}
 	} else {
 		app.PrintEscaped(a.Out, warnings)
-		fmt.Fprintln(progress.Prose(a.Out), cluster.FollowLine(f)+ageOf(stands.NewestDay, a.Now()))
+		fmt.Fprintln(progress.Prose(a.Out), cluster.FollowLine(f)+labelled+ageOf(stands.NewestDay, a.Now()))
 	}
 	if up.GetStuckCount() == 0 {
 		return nil

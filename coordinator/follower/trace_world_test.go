@@ -269,6 +269,10 @@ func (w *tracedWorld) Last(context.Context, string) (last uint64, err error) {
 	return last, nil
 }
 
+func (*tracedWorld) TakeNumber(_ context.Context, _ string, least uint64) (uint64, error) {
+	return least, nil
+}
+
 func (w *tracedWorld) Publish(_ context.Context, _, name, location string, _ []byte) error {
 	if w.away {
 		return errors.New("the store does not answer")

@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -79,6 +80,7 @@ func (s sharedStore) once(label string) {
 	next := &successor{models: s.dir, label: label}
 	s.must(next.takeName(s.Context(), result(s.TempDir())))
 	s.write(next.name)
+	s.must(artifact.MoveNewest(s.Context(), s.dir, func(current string) (string, error) { return cmp.Or(current, next.name), nil }))
 	_, err := next.record(s.Context())
 	s.must(err)
 }
@@ -105,6 +107,8 @@ func (s sharedStore) do(step string) {
 		s.publish("", what)
 	case "promote":
 		s.must(s.open().Promote(s.Context(), what))
+	case "unlabel":
+		s.must(s.open().Unlabel(s.Context(), what))
 	case "back":
 		s.must(s.open().Back(s.Context(), what))
 	case "spares":
@@ -147,6 +151,7 @@ func TestOneStoreServesNightsAndCanaries(t *testing.T) {
 		two + "promote canary, promote canary":                                         "2=canary 3=current",
 		two + "promote canary, promote canary, promote 2, back":                        "3=canary 3=current",
 		two + "night other, promote canary, promote other":                             "2=canary 3=other 4=current",
+		two + "night other, unlabel other, promote 4, unlabel other, promote canary":   "2=current 4=other",
 		"night, begin, begin, night canary, night":                                     "2=current 3=canary",
 		"night, begin, once canary, night, night, spares 000003":                       "3=canary 4=current",
 		"night, night, once canary, follow-back 000001":                                "1=current 3=canary",

@@ -43,18 +43,16 @@ func (s Store) Promote(ctx context.Context, version string) error {
 		return err
 	}
 	// The roles are exchanged now. If the labels stay behind after a kill, each follower sets its own with its next model.
-	if err := artifact.SetLabel(ctx, s.place, champion.Role(challenger), replaced); err != nil {
-		return err
+	if champion.Label != "" && challenger.Label != "" { // the main line gives the former champion's label back, and takes the new one's
+		labels, err := artifact.Labels(ctx, s.place)
+		if err != nil {
+			return err
+		}
+		if err := artifact.SetLabel(ctx, s.place, challenger.Label, labels[champion.Label]); err != nil {
+			return err
+		}
 	}
-	if champion.Label == "" || challenger.Label == "" {
-		return nil
-	}
-	main := artifact.Line{Store: s.place} // it has had the label of the former champion
-	newest, err := main.Newest(ctx)
-	if err != nil {
-		return err
-	}
-	return artifact.SetLabel(ctx, s.place, main.Role(challenger), newest)
+	return artifact.SetLabel(ctx, s.place, champion.Role(challenger), replaced)
 }
 
 // anyFollowed reports whether one of some lines belongs to a follower.

@@ -123,4 +123,4 @@ def catch_up(
     last = events[-1] if events else {}
     if "newest" not in last:
         raise InputError("the follower has no model yet: call catch_up again when a new file is complete")
-    return fetch(flags(model=last["models"]), Recipe.of_run(Path(last["workdir"])))
+    return fetch(flags(model=last.get("challenger", last["models"])), Recipe.of_run(Path(last["workdir"])))
