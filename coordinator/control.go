@@ -277,7 +277,7 @@ func (l *leader) removeOldest() (map[*entry]bool, []store.Op) {
 			break
 		}
 		// The last run's groups are still hosted by its record, and files are deleted by theirs.
-		if !e.ended() || e.unpublished() || l.cfg.KeepJobs > 0 && e.occupies() || l.hosted() != nil && l.hosted().entry == e {
+		if !e.over() || e.unpublished() || l.cfg.KeepJobs > 0 && e.occupies() || l.hosted() != nil && l.hosted().entry == e {
 			continue
 		}
 		removed[e] = true
@@ -350,7 +350,7 @@ func (c *controlService) Watch(r *proto.StatusRequest, stream grpc.ServerStreami
 		l.mu.Lock()
 		informed := l.informed(e, now)
 		s := l.statusFor(stream.Context(), e, now, true)
-		ended := e.ended()
+		ended := e.over()
 		moved := l.moved
 		l.mu.Unlock()
 		if informed && !pb.Equal(s, last) {
@@ -389,7 +389,7 @@ func (c *controlService) Cancel(ctx context.Context, r *proto.CancelRequest) (*p
 		if e, err = l.get(ctx, r.GetJob()); err != nil {
 			return nil, err
 		}
-		if err := mayControl(ctx, e); err != nil || e.ended() {
+		if err := mayControl(ctx, e); err != nil || e.over() {
 			return nil, err
 		}
 		return l.cancel(e, now, callerOf(ctx).Name), nil

@@ -198,7 +198,7 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 	if searched == nil {
 		return l.release(r, now, location, changes)
 	}
-	return l.end(r, now, proto.Phase_PHASE_DONE, append(changes, searched)...)
+	return l.end(r, now, proto.Phase_PHASE_DONE, append(changes, searched, l.afterTraining(r).enter)...)
 }
 
 // isItsOrigin reports whether the shards hold the very model of a checkpoint that they were formed from.

@@ -104,6 +104,9 @@ func (e *entry) exported() *follower.Job {
 		return nil
 	}
 	j := &follower.Job{JobStatus: e.position.status, Number: e.number, Checkpoint: e.finalCheckpoint(), Runs: e.runs}
+	if e.judging() {
+		j.JobStatus = e.told()
+	}
 	if !e.position.Resumes {
 		j.Data = e.position.Digest
 	}

@@ -70,7 +70,7 @@ func (l *leader) endReleased(now time.Time) *write {
 	}
 	return l.setPosition(s.run.entry, now, func(p *position) {
 		s.result(p)
-		stageEnded.enter(p)
+		l.afterTraining(s.run).enter(p)
 		p.status.EndedUnixNano = now.UnixNano()
 	})
 }

@@ -117,7 +117,7 @@ func (l *leader) submitInitial(ctx context.Context, j *job.Job) error {
 		return err
 	}
 	a.resumes = true
-	a.Keep = l.cfg.CheckpointDir != ""
+	a.Keep, a.Initial = l.cfg.CheckpointDir != "", true
 	return l.commit(ctx, func(now time.Time) (*write, error) {
 		if e := l.find(j.Metadata.Name); e != nil && e != l.unfinished {
 			return nil, nil // somebody has submitted it meanwhile

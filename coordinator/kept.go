@@ -41,7 +41,7 @@ func (l *leader) needs(location string) bool {
 // sources are the models of other jobs that a job still needs. A follower looks after its own, and a job that is being
 // published deletes old models itself.
 func (e *entry) sources() []string {
-	if e.ended() && (!e.unpublished() || e.publication != nil) || e.submitted.Follows {
+	if e.over() && (!e.unpublished() || e.publication != nil) || e.submitted.Follows {
 		return nil
 	}
 	all := []string{e.submitted.Source, e.position.status.GetRestoredFrom()}
@@ -61,7 +61,7 @@ func (e *entry) ownRuns() (all []string) {
 
 // occupies reports whether a job has ended with checkpoints in the coordinator's folder.
 func (e *entry) occupies() bool {
-	return e.submitted.Expires && e.ended() && e.aside == nil && len(e.position.status.GetCheckpoints()) > 0
+	return e.submitted.Expires && e.over() && e.aside == nil && len(e.position.status.GetCheckpoints()) > 0
 }
 
 // tendKept begins to delete the checkpoints that are due, for one job at a time. The caller holds mu.

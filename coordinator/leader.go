@@ -211,6 +211,7 @@ func (l *leader) reconcile(ctx context.Context) error {
 		r.checkpoints.tendAttempt(r.confined(ctx), r.checkpoints.attempt, now)
 	}
 	l.tendFrontier(ctx)
+	l.tendJudging(ctx)
 	l.tendPublications(ctx)
 	l.tendKept(ctx, now)
 	l.refreshOrders(now)

@@ -144,7 +144,7 @@ func (l *leader) lastEnded() *proto.EndedJob {
 			last = e
 		}
 	}
-	if last == nil || last == l.unfinished {
+	if last == nil || last == l.unfinished || last.judging() { // for which the workers stay
 		return nil
 	}
 	s := last.position.status

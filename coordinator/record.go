@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -82,6 +83,8 @@ type submission struct {
 	PublishOptions follower.PublishOptions `json:"publish_options,omitzero"`
 	// Open are the sizes that follow from the cluster: see cluster_size.go.
 	Open openSizes `json:"open,omitzero"`
+	// Initial marks the job that the coordinator was started with.
+	Initial bool `json:"initial,omitempty"`
 	// Follows marks the job of a follower, which goes before the others.
 	Follows bool `json:"follows,omitempty"`
 	// Files are those of a job that 0.6 has interrupted: see proto.DataReport.
@@ -134,6 +137,8 @@ type position struct {
 	Kept string `json:"kept,omitempty"`
 	// Searches is the checkpoint of a job that has left the servers to others, and has only its budget's search to do.
 	Searches string `json:"searches,omitempty"`
+	// Judging says that a job that is done still waits for its verdict: see judging.go.
+	Judging bool `json:"judging,omitempty"`
 	// CPU is what each process had used when the usage in status was noted.
 	CPU map[string]float64 `json:"cpu_seconds,omitempty"`
 }
@@ -215,6 +220,8 @@ type entry struct {
 	stalled time.Time
 	// queuedAfter is the number of the newest job at that time.
 	queuedAfter uint64
+	// stopJudging is set while this leader has the job judged.
+	stopJudging context.CancelFunc
 	// tidyAt is when its checkpoints may next be deleted.
 	tidyAt time.Time
 	// aside is why the job cannot be gone on with here; nil: it can. See set_aside.go.

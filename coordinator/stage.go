@@ -57,6 +57,8 @@ const (
 	// stageFinalTesting scores the test files with the model that is published.
 	stageFinalTesting stage = "finalTesting"
 
+	// stageJudging waits for the verdict of the publishing gate: see judging.go.
+	stageJudging stage = "judging"
 	// stageEnded is done, failed or cancelled.
 	stageEnded stage = "ended"
 	// stageUnknown is that of a record which a newer version has written.
@@ -92,12 +94,16 @@ var storedStages = []struct {
 	{stageFittingBlend, stageFittingBlend, proto.Phase_PHASE_EVALUATING, job.SplitBlend},
 	{stageFittingLevel, stageFittingLevel, proto.Phase_PHASE_EVALUATING, splitLevel},
 	{stageEnded, stageEnded, proto.Phase_PHASE_DONE, ""},
+	{stageJudging, stageJudging, proto.Phase_PHASE_DONE, ""}, // position.Judging tells it apart
 	{stageEnded, stageEnded, proto.Phase_PHASE_FAILED, ""},
 	{stageEnded, stageEnded, proto.Phase_PHASE_CANCELLED, ""},
 }
 
 // stage derives the stage from the stored members.
 func (p *position) stage() stage {
+	if p.Judging && p.status.GetPhase() == proto.Phase_PHASE_DONE {
+		return stageJudging
+	}
 	for _, is := range storedStages {
 		if is.phase != p.status.GetPhase() || is.phase == proto.Phase_PHASE_EVALUATING && is.split != p.Split {
 			continue
@@ -127,7 +133,10 @@ func (s stage) stored() (phase proto.Phase, split string) {
 }
 
 // enter changes a position to the stage. Whether training and testing are the final ones follows from inFinalStage.
-func (s stage) enter(p *position) { p.status.Phase, p.Split = s.stored() }
+func (s stage) enter(p *position) {
+	p.status.Phase, p.Split = s.stored()
+	p.Judging = s == stageJudging
+}
 
 // at returns the stage, up to or at a step, as what follows the forming of the tables.
 func (s stage) at(step uint64) target {

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	pb "google.golang.org/protobuf/proto"
-
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/job"
@@ -18,7 +16,7 @@ import (
 
 // status is what is told of a job now. The caller holds mu.
 func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus {
-	s := pb.CloneOf(e.position.status)
+	s := e.told()
 	if s.Spec = e.spec; !withSpec {
 		s.Spec, s.Fields = nil, nil
 	}
@@ -109,6 +107,8 @@ func (l *leader) detail(e *entry, now time.Time) string {
 	r := l.active()
 	if r == nil || r.entry != e {
 		switch {
+		case e.judging():
+			return judgingDetail
 		case e.ended():
 			return e.position.status.GetError()
 		case e.aside != nil:

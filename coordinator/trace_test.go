@@ -19,6 +19,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/follower"
 	"github.com/fathom-train/fathom/coordinator/internal/tracetest"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/coordinator/store/storetest"
@@ -53,6 +54,7 @@ func TestTraces(t *testing.T) {
 			"evaluate":   c.evaluate,
 			"checkpoint": c.checkpoint,
 			"restart":    c.elect,
+			"gate":       c.gate,
 		}, c.react)
 	})
 }
@@ -73,6 +75,8 @@ type tracedCluster struct {
 	records tracetest.Records
 	store   store.Store
 	leader  *leader
+	// storage is the next leader's, or nil.
+	storage follower.Storage
 	// sets change tracedJob for the jobs that are submitted from now on.
 	sets []string
 	// data is what the worker has read, by the id of the job.
@@ -108,12 +112,18 @@ func (c *tracedCluster) elect([]string) {
 	if c.leader != nil {
 		c.must(c.leader.rights.Resign(ctx))
 	}
-	s, err := New(Config{Node: "c0", Store: c.store, Logger: slog.New(slog.DiscardHandler), Listener: bufconn.Listen(1), Registerer: prometheus.NewRegistry()})
+	s, err := New(Config{Node: "c0", Store: c.store, Storage: c.storage, Logger: slog.New(slog.DiscardHandler), Listener: bufconn.Listen(1), Registerer: prometheus.NewRegistry()})
 	c.must(err)
 	rights, err := c.store.Campaign(ctx, s.keys.election(), s.self)
 	c.must(err)
 	c.leader, err = newLeader(ctx, s, tracedLeadership{rights, c})
 	c.must(err)
+}
+
+// gate is "gate": a new leader takes over, whose publishing gate passes every model.
+func (c *tracedCluster) gate([]string) {
+	c.storage = judgingFolder{&folder{}, func(context.Context) ([]byte, error) { return []byte(`{"passed":true}`), nil }}
+	c.elect(nil)
 }
 
 // set is "set PATH=VALUE", as with --set.

@@ -330,7 +330,7 @@ func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f 
 	var heldBack []error
 	for _, m := range models { // without a final stage it begins only now, and has the memory of the cluster
 		m.Explain(ctx)
-		if training.HoldsBack(m) {
+		if m.Result.Gate.HoldsBack() {
 			heldBack = append(heldBack, heldBackError(m))
 			m.Result.Artifact = nil
 		}

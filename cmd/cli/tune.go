@@ -83,6 +83,7 @@ an interrupted tuning, use --resume --workdir DIR without a job file. A larger -
 	cmd.Flags().StringVar(&f.workdir, "workdir", "", "directory of the trials and the result (default a new one in the temporary directory)")
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "continue with the tuning in --workdir")
 	app.AddSizes(cmd)
+	cmd.Flags().BoolVar(&f.failOnGate, "fail-on-gate", true, "if the best model fails the publishing gate, write no artifact/ and exit with code 65; =false accepts the model")
 	cmd.Flags().Var(&f.page, "page", "address of the page with the trials, or off (default a free port on 127.0.0.1; off with -o json)")
 	f.control.AddTarget(cmd)
 	f.output.Add(cmd)
@@ -169,6 +170,7 @@ func runTune(a *app.App, cmd *cobra.Command, args []string, f *tuneFlags) (err e
 	if cmd.Flags().Changed("ensemble") {
 		t.Members = f.members
 	}
+	t.Force = !f.failOnGate
 	if err := placeTrials(a, cmd, t, f); err != nil {
 		return err
 	}
@@ -195,7 +197,7 @@ func runTune(a *app.App, cmd *cobra.Command, args []string, f *tuneFlags) (err e
 		}
 		return err
 	}
-	if err := cluster.PrintResult(a, f.output, r); err != nil || !r.Gate.Failed() {
+	if err := cluster.PrintResult(a, f.output, r); err != nil || !r.Gate.HoldsBack() {
 		return err
 	}
 	return heldBackIn(r.Best.Artifact, filepath.Join(t.Dir, trained.ModelDir), r.Gate.Reasons())

@@ -75,6 +75,16 @@ func (m *Manager) Name() string {
 	return m.name.Load().(string)
 }
 
+// Models is the follower's model store, or empty without a follower.
+func (m *Manager) Models() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.follower == nil {
+		return ""
+	}
+	return m.follower.record.Models
+}
+
 // Backlog counts the files that wait and those that are held back. ok is false without a follower.
 func (m *Manager) Backlog() (waiting, heldBack int, ok bool) {
 	m.mu.Lock()

@@ -41,8 +41,11 @@ type DataFiles interface {
 
 // Gate is the part of Storage that checks data and models before a model is published.
 type Gate interface {
-	// Judge checks the files and the model of a finished job, and returns nil if they pass. The status names the model store
-	// as its publication.
+	// Verdict has the gate judge the job of a task, whose model store may be empty. It stores the verdict beside the checkpoint, and
+	// returns it for proto.JobStatus.
+	Verdict(ctx context.Context, e *proto.RemoteTask) ([]byte, error)
+	// Judge returns what the verdict on a follower's job has against its files and its model, or nil. It has the job judged if Verdict
+	// has failed. The status names the model store as its publication.
 	Judge(ctx context.Context, s *proto.JobStatus, checkpoint string) (*chain.Rejection, error)
 	// Periods returns what Judge has found about each period of the job whose model is in the checkpoint.
 	Periods(ctx context.Context, checkpoint string) ([]chain.Finding, error)

@@ -33,12 +33,12 @@ const (
 	runnerWait = 10 * time.Second
 	// A task is late after baseTimeout, plus rowTimeout for each row of the model or byteTimeout for each byte to verify.
 	baseTimeout, rowTimeout, byteTimeout = 30 * time.Second, 20 * time.Microsecond, 100 * time.Nanosecond
-	// readingTimeout is the most that an explanation gets on top of that, for reading the data.
+	// readingTimeout is the most that an explanation or a verdict gets on top of that, for reading the data.
 	readingTimeout = 5 * time.Minute
 	// reportTime is how long nodes take to report to a new leader.
 	reportTime = time.Second
-	// explainTimeout ends an explanation, without which the model is published.
-	explainTimeout = 30 * time.Minute
+	// dataTimeout ends such a task. The job then goes on without it.
+	dataTimeout = 30 * time.Minute
 	// tick is the period of the checks for late tasks and lost nodes.
 	tick = 100 * time.Millisecond
 )
@@ -101,15 +101,25 @@ func (d *Dispatcher) Verify(ctx context.Context, order *proto.RemoteTask) bool {
 	return d.elsewhere(ctx, order, timeout, "the coordinator verifies files itself") == nil
 }
 
-// Explain has a node write the result of a published model of any size. It reads the model, and less data than the training did.
+// Explain has a node write the result of a published model of any size.
 func (d *Dispatcher) Explain(ctx context.Context, order *proto.RemoteTask) error {
+	return d.withData(ctx, order, "no node has explained the model")
+}
+
+// Judge has a node run the publishing gate on a model of any size. The caller then does whatever is left, so a failure is only logged.
+func (d *Dispatcher) Judge(ctx context.Context, order *proto.RemoteTask) {
+	_ = d.withData(ctx, order, "no node has judged the model, so the coordinator does")
+}
+
+// withData runs a task that reads a job's model, and less data than the training did.
+func (d *Dispatcher) withData(ctx context.Context, order *proto.RemoteTask, warning string) error {
 	timeout := min(time.Duration(order.GetJob().GetTrainSeconds())*time.Second, readingTimeout)
 	for _, t := range order.GetJob().GetTables() {
 		timeout += time.Duration(t.GetRows()) * rowTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dataTimeout)
 	defer cancel()
-	return d.elsewhere(ctx, order, timeout, "no node has explained the model")
+	return d.elsewhere(ctx, order, timeout, warning)
 }
 
 var errNoRunner = errors.New("no worker or server can do it")
@@ -124,7 +134,7 @@ func (d *Dispatcher) elsewhere(ctx context.Context, order *proto.RemoteTask, tim
 	defer func(took time.Duration) { d.took = took }(d.took) // which is about exports
 	err := d.run(ctx, order, baseTimeout+timeout)
 	if err != nil && ctx.Err() == nil {
-		d.Log.Warn(warning, "location", cmp.Or(order.GetVerifyLocation(), order.GetModels()), "error", err)
+		d.Log.Warn(warning, "location", cmp.Or(order.GetVerifyLocation(), order.GetModels(), order.GetCheckpoint()), "error", err)
 	}
 	return err
 }

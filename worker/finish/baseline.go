@@ -1,14 +1,10 @@
 package finish
 
 import (
-	"cmp"
 	"context"
-	"slices"
 	"sync"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/explain"
 	"github.com/fathom-train/fathom/worker/report"
 )
@@ -32,24 +28,4 @@ func (m *Model) linear(ctx context.Context) (_ *report.Linear, err error) {
 		b.trained = err == nil
 	}
 	return b.linear, err
-}
-
-// behindBaseline is gate.Candidate.Baseline. A baseline that cannot be trained fails no model, and the explanation warns of that.
-func (m *Model) behindBaseline(ctx context.Context) ([]report.GateFailure, error) {
-	linear, err := m.linear(ctx)
-	if ctx.Err() != nil || bucket.Passing(err, false) {
-		return nil, cmp.Or(err, ctx.Err())
-	}
-	return m.Result.BehindLinear(linear, m.Job), nil
-}
-
-// JudgeScores returns the verdict on a model that no store judges, or nil if it passes. It runs on a cluster's client, which may
-// have no access to an object store, so the linear baseline counts only if this machine has the files.
-func (m *Model) JudgeScores(ctx context.Context) (*report.Verdict, error) {
-	d := m.Job.Spec.Data
-	remote := slices.ContainsFunc(slices.Concat([]string{d.Root}, d.Train, d.Valid, d.Test), bucket.IsURL)
-	if remote || discovery.Present(ctx, d) != nil {
-		return m.ByOwnScores(), nil
-	}
-	return m.ByScores(ctx)
 }

@@ -85,7 +85,7 @@ func (e *EarlyExplanation) addTo(ctx context.Context, m *Model) bool {
 	r.Importance, r.Linear, r.Compared = e.found.Importance, e.found.Linear, e.found.Compared
 	r.CompareExported()
 	r.LoggedOrder = e.found.LoggedOrder
-	r.Warnings = append(r.Warnings, e.found.Warnings...)
+	r.AddWarningsOf(e.found)
 	if r.Calibration != nil && e.found.Calibration != nil {
 		r.Calibration.Segments = e.found.Calibration.Segments
 	}

@@ -23,7 +23,6 @@ import (
 	"github.com/fathom-train/fathom/worker/budget"
 	"github.com/fathom-train/fathom/worker/dataset/discovery"
 	"github.com/fathom-train/fathom/worker/gate"
-	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
@@ -178,47 +177,6 @@ func (x *Exporter) open(ctx context.Context, s *staged) (_ *artifact.Artifact, e
 		s.model, err = artifact.OpenSharing(ctx, s.dir, x.published)
 	}
 	return s.model, err
-}
-
-// Judge runs the publishing gate on a task's job. elsewhere is true on a worker or a server, and false on the coordinator.
-func (x *Exporter) Judge(ctx context.Context, e *proto.RemoteTask, elsewhere bool) (v *report.Verdict, err error) {
-	if err := x.lock(ctx); err != nil {
-		return nil, err
-	}
-	defer x.mu.Unlock()
-	m, err := New(e.GetJob(), x.DataRoot)
-	if err != nil {
-		return nil, err
-	}
-	c, models := m.Candidate, e.GetModels()
-	if c.Checkpoint, c.Followed, c.Elsewhere = e.GetCheckpoint(), !e.GetOnce(), elsewhere; elsewhere {
-		if _, err := discovery.Arrivals(ctx, c.Job.Spec.Data); err != nil { // before the export, which may take long
-			return nil, err
-		}
-	}
-	if e.GetOnce() && c.Job.Spec.From == nil {
-		name, current, err := x.newest(ctx, models)
-		if err != nil {
-			return nil, err
-		}
-		if current != nil {
-			c.Replaces = checkpoint.Join(models, name)
-		}
-	}
-	c.Open = func(ctx context.Context, location string) (*artifact.Artifact, error) {
-		if location != c.Checkpoint {
-			return x.current(ctx, models, c.Job.Spec.From.Published().StateHash)
-		}
-		s, err := x.stage(ctx, models, location)
-		if err != nil {
-			return nil, err
-		}
-		return x.open(ctx, s)
-	}
-	if v, err = gate.Judge(m.snapshot.Pin(ctx), c); err != nil || v != nil && !v.Passed {
-		err = errors.Join(err, x.unstage())
-	}
-	return v, err
 }
 
 // Compare scores a task's retrained model against the model that its update continues. elsewhere is as for Judge.

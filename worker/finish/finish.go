@@ -27,7 +27,6 @@ import (
 
 // Model is the model of a job that is done. The steps add to its result.
 type Model struct {
-	Result *report.Result
 	gate.Candidate
 	// Destination is the directory in which a local run delivers the model, if it passes the publishing gate.
 	Destination string
@@ -47,19 +46,16 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 	}
 	j.Spec.Data.Root = cmp.Or(dataRoot, j.Spec.Data.Root)
 	r, err := report.New(s)
-	c := gate.Candidate{Job: j, Parts: report.PartsOf(s), Checkpoint: trained.FinalCheckpoint(s), Measured: s.GetFinalStage().GetMeasured()}
-	if err == nil {
-		c.Recommender, c.WorseThanConstant = r.Recommender, r.WorseThanConstant(j, s.GetSplits())
-		if r.Recommender == nil {
-			c.HeldOutAUC = r.HeldOutAUC()
-		}
-		if r.FinalStage != nil {
-			c.MeasuredAUC = c.HeldOutAUC
-		}
-	}
-	m := &Model{Result: r, Candidate: c, baseline: &baseline{job: j}, snapshot: s.GetSnapshot(), status: s}
-	m.Baseline = m.behindBaseline
+	m := Of(gate.Candidate{Job: j, Result: r, Splits: s.GetSplits(), Checkpoint: trained.FinalCheckpoint(s), Measured: s.GetFinalStage().GetMeasured()})
+	m.snapshot, m.status = s.GetSnapshot(), s
 	return m, err
+}
+
+// Of returns the model of a job whose status is gone. The candidate's job must have its fitted transforms.
+func Of(c gate.Candidate) *Model {
+	m := &Model{Candidate: c, baseline: &baseline{job: c.Job}}
+	m.Linear = m.linear
+	return m
 }
 
 // Export writes the model to dir. One with a serving budget comes from its checkpoint, which tells how often values occur,
@@ -105,10 +101,15 @@ func (m *Model) Move(dir string) error {
 	return nil
 }
 
-// Judge adds the verdict of the publishing gate. After an error, another attempt may succeed.
-func (m *Model) Judge(ctx context.Context) error {
-	v, err := gate.Judge(m.snapshot.Pin(ctx), m.Candidate)
-	return m.SetVerdict(ctx, v, err, m.Job.Spec.From != nil)
+// Judge adds the verdict of the publishing gate. With accept, a model that fails is noted as accepted. After an error, another
+// attempt may succeed.
+func (m *Model) Judge(ctx context.Context, accept bool) error {
+	v, failure := gate.Judge(m.snapshot.Pin(ctx), m.Candidate)
+	if err := m.SetVerdict(ctx, v, failure, m.Job.Spec.From != nil); err != nil || !accept || !m.Result.Gate.HoldsBack() {
+		return err
+	}
+	m.Result.Gate.Accept()
+	return gate.Accept(ctx, cmp.Or(m.Checkpoint, m.Artifact), m.Checkpoint, m.Artifact)
 }
 
 // SetVerdict adds the outcome of the publishing gate to the result. If the gate itself has failed, a model that replaces
@@ -116,15 +117,15 @@ func (m *Model) Judge(ctx context.Context) error {
 func (m *Model) SetVerdict(ctx context.Context, v *report.Verdict, failure error, replaces bool) error {
 	switch {
 	case failure == nil:
-		m.Result.Gate = v
 	case ctx.Err() != nil || bucket.Passing(failure, false):
 		return failure
 	case replaces:
-		m.Result.Gate = &report.Verdict{Failures: []report.GateFailure{{Check: gate.Unreadable, Reason: "the model cannot be checked: " + failure.Error()}}}
+		v = &report.Verdict{Failures: []report.GateFailure{{Check: gate.Unreadable, Reason: "the model cannot be checked: " + failure.Error()}}}
 	default:
-		m.Result.Gate = m.ByOwnScores()
-		m.Result.Warnings = append(m.Result.Warnings, text.Line(failure.Error()))
+		v = gate.Decide(m.OwnScores())
+		v.Notes = []string{"the model is judged only by its own scores: " + text.Line(failure.Error())}
 	}
+	m.Result.SetVerdict(v)
 	return nil
 }
 
@@ -164,7 +165,6 @@ func (m *Model) explainBy(ctx context.Context, a *artifact.Artifact) error {
 	r := m.Result
 	ctx = m.snapshot.Pin(ctx)
 	defer r.CompareExported()
-	m.baseline = cmp.Or(m.baseline, &baseline{job: trained}) // the Job of a trial has no fitted transforms
 	var linear *report.Linear
 	var untrained error
 	var training sync.WaitGroup

@@ -115,7 +115,7 @@ func TestAGateThatFailsLetsOnlyAFirstModelPass(t *testing.T) {
 
 func TestAWarmStartThatCannotBeCheckedHasNotPassed(t *testing.T) {
 	m := done(t, "from.model="+t.TempDir())
-	err := errors.Join(m.exportUntrained(t, budget.Options{}), m.Judge(t.Context()))
+	err := errors.Join(m.exportUntrained(t, budget.Options{}), m.Judge(t.Context(), false))
 	if m.Result.Gate == nil || m.Result.Gate.Passed {
 		t.Errorf("the verdict is %+v: %v", m.Result.Gate, err)
 	}
@@ -124,7 +124,7 @@ func TestAWarmStartThatCannotBeCheckedHasNotPassed(t *testing.T) {
 func TestAnInterruptedBaselineLetsNoModelPass(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
-	if v, err := done(t).ByScores(ctx); err == nil {
-		t.Errorf("there is no error, and the verdict is %+v", v)
+	if m := done(t); m.Judge(ctx, false) == nil || m.Result.Gate != nil {
+		t.Errorf("there is no error, or the verdict is %+v", m.Result.Gate)
 	}
 }

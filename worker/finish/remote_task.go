@@ -59,8 +59,8 @@ func (x *Exporter) RunTask(ctx context.Context, e *proto.RemoteTask) error {
 func (x *Exporter) withStore(ctx context.Context, e *proto.RemoteTask, run func() error) error {
 	x.search.Free()
 	defer parallel.SetThreads(parallel.AllThreads())
-	err := checkpoint.With(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
-	if err != nil {
+	place := cmp.Or(e.GetModels(), e.GetCheckpoint()) // a job that is only judged has no store
+	if err := checkpoint.With(ctx, place, func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) }); err != nil {
 		return fmt.Errorf("it cannot write to the model store: %w", err)
 	}
 	if e.GetName() != "" { // the task writes into the folder of a model
@@ -127,10 +127,11 @@ func (m *Model) StoreResult(ctx context.Context, at string) error {
 	if err != nil {
 		return err
 	}
-	m.Result.Gate, err = gate.Stored(ctx, at)
+	verdict, err := gate.Stored(ctx, at)
 	if err := errors.Join(err, m.Result.AddArtifact(at, manifest)); err != nil {
 		return err
 	}
+	m.Result.SetVerdict(verdict)
 	// Only the publisher knows why a model was not judged, and has noted that in the result with which it claimed the number.
 	claimed, err := report.Read(ctx, checkpoint.Join(at, report.ResultFile))
 	if bucket.Passing(err, false) { // a follower claims no number, and a damaged result is written anew

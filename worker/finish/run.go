@@ -87,30 +87,8 @@ func (m *Model) findCheckpoints(ctx context.Context, dir string) error {
 	return nil
 }
 
-// JudgeRun is Judge for the model of a finished run. It leaves the run's files alone, and writes the gate's record into the directory notes.
-func (x *Exporter) JudgeRun(ctx context.Context, m *Model, models, notes string) (*report.Verdict, error) {
-	name, current, err := x.newest(ctx, models)
-	if err != nil {
-		return nil, err
-	}
-	ctx = m.snapshot.Pin(ctx)
-	c, from := m.Candidate, m.Job.Spec.From
-	c.Notes = notes
-	if current != nil {
-		c.Replaces = checkpoint.Join(models, name)
-	}
-	v, err := gate.Judge(ctx, c)
-	if err != nil || v.Failed() || from == nil || current == nil || current.StateHash == from.StateHash || m.Job.Spec.Data.Events != nil {
-		return v, err
-	}
-	// That verdict is about the model that the run has continued, so the store's own is compared as with a model from scratch.
-	c.Job = new(*m.Job)
-	c.Job.Spec.From, c.Notes = nil, filepath.Join(notes, "current")
-	return gate.Judge(ctx, c)
-}
-
 // AddRun copies the model of a finished run to a store, unless it is there, with all that a cluster publishes beside a model.
-// notes is as for JudgeRun. The model's manifest comes last.
+// notes is as for JudgeFor. The model's manifest comes last.
 func (m *Model) AddRun(ctx context.Context, models, name, notes string) error {
 	to := checkpoint.Join(models, name)
 	if there, err := hashAt(ctx, to); err != nil || there == m.Result.ModelHash {

@@ -66,7 +66,7 @@ func TestARunThatFailsAgainstItsParentFailsInAnyStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v, err := new(Exporter).JudgeRun(t.Context(), m, models, t.TempDir())
+	v, err := new(Exporter).JudgeFor(t.Context(), m, models, t.TempDir())
 	if err != nil || !v.Failed() || !strings.Contains(v.Failures[0].Reason, parent) {
 		t.Errorf("the verdict is %+v: %v", v, err)
 	}

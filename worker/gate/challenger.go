@@ -48,9 +48,9 @@ func compare(ctx context.Context, update *job.Job, retrained string) (c Comparis
 			if len(e.shared) == 0 {
 				return nil
 			}
-			was, now, err := e.scoreBoth(ctx, challenger, d, "test")
-			if was != nil {
-				c = outcome(was, now)
+			both, err := e.scoreBoth(ctx, champion, challenger, d, "test", "test")
+			if both != nil {
+				c = outcome(both.was, both.now)
 			}
 			return err
 		})

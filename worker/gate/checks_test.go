@@ -122,54 +122,6 @@ func predictions(n int, noise, bias float64) *scored {
 	return newScored(new(job.Job).Head(), scores, labels, nil)
 }
 
-func TestModelChecks(t *testing.T) {
-	for name, c := range map[string]struct {
-		was, now *scored
-		want     string
-	}{
-		"better":                     {predictions(5000, 1, 0), predictions(5000, 0.5, 0), ""},
-		"slightly worse":             {predictions(5000, 0.5, 0), predictions(5000, 0.6, 0), ""},
-		"much worse":                 {predictions(5000, 0.5, 0), predictions(5000, 2, 0), "model_auc model_log_loss"},
-		"too few records to tell":    {predictions(40, 0.5, 0), predictions(40, 2, 0), ""},
-		"the same order, but biased": {predictions(5000, 0.5, 0), predictions(5000, 0.5, 2), "model_log_loss"},
-	} {
-		gate := checks{Gate: new(job.Gate).Filled(), verdict: &report.Verdict{}}
-		if gate.models(c.was, c.now, "test", history{}); failures(gate) != c.want {
-			t.Errorf("%s fails %q, want %q: %+v", name, failures(gate), c.want, gate.verdict.Models)
-		}
-	}
-}
-
-func TestALossNearZeroMayRiseByATrifle(t *testing.T) {
-	scores := func(miss float32) *scored {
-		return newScored(new(job.Job).Head(), slices.Repeat([]float32{miss, 1 - miss}, 2500), slices.Repeat([]float32{0, 1}, 2500), nil)
-	}
-	for miss, want := range map[float32]string{0.005: "", 0.02: "model_log_loss"} {
-		gate := checks{Gate: new(job.Gate).Filled(), verdict: &report.Verdict{}}
-		if gate.models(scores(0.002), scores(miss), "test", history{}); failures(gate) != want {
-			t.Errorf("a rise from 0.002 to %v fails %q, want %q", miss, failures(gate), want)
-		}
-	}
-}
-
-// On a real log of bookings, 27 held-out records with many copies once held a sound day back for good.
-func TestAFollowerComparesModelsOnlyOnAHoldoutThatIsLargeEnough(t *testing.T) {
-	scores := func(records int, p float32) *scored {
-		return newScored(new(job.Job).Head(), slices.Repeat([]float32{p}, records), slices.Repeat([]float32{1}, records), nil)
-	}
-	for _, c := range []struct {
-		split   string
-		records int
-		fails   bool
-	}{{"valid", 27, false}, {"valid", 270, true}, {"train", 27, true}} {
-		gate := checks{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}
-		gate.models(scores(c.records, 0.95), scores(c.records, 0.7), c.split, history{})
-		if fails := len(gate.verdict.Failures) > 0; fails != c.fails || fails != (gate.verdict.Models != nil) {
-			t.Errorf("on %d records of the %s split, the verdict is %+v", c.records, c.split, gate.verdict)
-		}
-	}
-}
-
 func TestListsFailOnlyBeyondChance(t *testing.T) {
 	reported := report.LastStep{Events: 500, Recall: 0.5, GuestRecall: 0.3}
 	for found, want := range map[report.LastStep]int{

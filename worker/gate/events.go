@@ -86,7 +86,7 @@ func (e *examination) checkTimes(ctx context.Context) error {
 
 // checkLists compares the finished model with its report. It has now trained on the reported choices, so it should find at least as many.
 func (e *examination) checkLists(ctx context.Context) error {
-	if e.Recommender == nil || e.Recommender.Last.Events == 0 || e.trained == nil || e.Skips(job.CheckLists) {
+	if e.Result.Recommender == nil || e.Result.Recommender.Last.Events == 0 || e.trained == nil || e.Skips(job.CheckLists) {
 		return nil
 	}
 	trial, err := blend.NewTrial(ctx, e.trained.Job, e.log.folder.Location)
@@ -99,7 +99,7 @@ func (e *examination) checkLists(ctx context.Context) error {
 	}
 	found, err := trial.Check(ctx, towers)
 	if err == nil {
-		e.lists(found, e.Recommender.Last)
+		e.lists(found, e.Result.Recommender.Last)
 	}
 	return err
 }

@@ -1,8 +1,8 @@
-// Package gate is the publishing gate: it decides whether the model of a finished job may go live. It compares each
-// period of the training files with those before it, and the new model with the one that it continues from.
+// Package gate is the publishing gate: it decides whether the model of a finished job may go live.
 //
-// A verdict is a function of the job, the files and the two models. It is stored beside the model together with the
-// statistics of the recent files, so the reference for the next job follows the model through rollbacks and restores.
+// Judge measures, and Decide applies the rule. Measuring compares each period of the training files with those before it, and scores
+// the new model beside each model that it would replace. The verdict is stored beside the model together with the statistics of the
+// recent files, so nobody judges the model again, and the reference for the next job follows the model through rollbacks and restores.
 package gate
 
 import (
@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
@@ -28,51 +29,42 @@ const Unreadable = "unreadable"
 // Candidate is the model of a job that is done.
 type Candidate struct {
 	Job *job.Job
-	// Parts are the metrics of a job in time order on each file, before it trained on the file.
-	Parts []report.Part
+	// Result has the job's own scores, and Splits describes its data.
+	Result *report.Result
+	Splits []*proto.SplitInfo
 	// Artifact is a directory and Checkpoint a location with the model. Either may be empty.
 	Artifact, Checkpoint string
 	// Measured is the checkpoint of the model before its final stage, or empty if it has had none.
 	Measured string
-	// MeasuredAUC is what that model has reached on held-out records; 0: unknown. HeldOutAUC is the same with or without a final stage.
-	HeldOutAUC  float64
-	MeasuredAUC float64
-	// WorseThanConstant are the failures that the job's own held-out scores show.
-	WorseThanConstant []report.GateFailure
-	// Baseline returns the failure of a model that is clearly behind its linear baseline. It reads the data.
-	Baseline func(context.Context) ([]report.GateFailure, error)
-	// Recommender is the report of an event log, or nil.
-	Recommender *report.Recommender
+	// Linear trains the job's linear baseline, which reads the data. It returns nil if the job gets none.
+	Linear func(context.Context) (*report.Linear, error)
 	// Open, if set, is asked first for the model at a location: this one's, or the one that it continues from. It may
 	// return nil. The gate does not close the artifact.
 	Open func(ctx context.Context, location string) (*artifact.Artifact, error)
-	// Elsewhere says that this process may lack files that the one which publishes has. What it cannot read is then
+	// Elsewhere says that another attempt follows, by a process that may have files which this one lacks. What cannot be read is then
 	// an error, and no verdict.
 	Elsewhere bool
-	// Followed says that the job is a follower's. Any other model from scratch gets a verdict only if its own scores fail it.
-	// Its last files are only measured, as the reference for the next job.
+	// Followed says that the job is a follower's, whose first files are checked too. Those of any other model from scratch are only
+	// measured, as the reference for the next job.
 	Followed bool
-	// Replaces is the current model of its store, whichever job has published that. A model from scratch then gets a verdict too.
+	// Replaces is the current model of its store, unless the job continues that.
 	Replaces string
 	// Notes is a directory that gets the gate's record in place of the model's own folders, or empty.
 	Notes string
 }
 
-// Judge checks all files of a candidate, and its model if it has a predecessor. The verdict is nil if the gate does
-// not apply to the job. After an error, another attempt may succeed.
+// Judge returns the verdict on a candidate, which is nil if its job has no gate. A stored verdict stands, even if the files have
+// changed since, unless the model is to replace one that it has not been compared with. After an error, another attempt may succeed.
 func Judge(ctx context.Context, c Candidate) (*report.Verdict, error) {
-	measureOnly := !c.Followed && c.Job.Spec.From == nil
-	if !c.Job.Gated() || measureOnly && cmp.Or(c.Artifact, c.Checkpoint) == "" {
-		return c.ByScores(ctx)
+	if !c.Job.Gated() {
+		return nil, nil
 	}
-	// A verdict stands, even if the files have changed since. But the store may have got its first model meanwhile, and a
-	// run may be published to any store at any time.
 	r, err := load(ctx, cmp.Or(c.Checkpoint, c.Artifact))
-	if err == nil && (r == nil || c.retrains() && (r.Verdict == nil || c.Notes != "")) {
-		r, err = c.examine(ctx, measureOnly)
+	if err == nil && !r.stands(c.Replaces) {
+		r, err = c.examine(ctx)
 	}
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("publishing gate: %w", err)
 	}
 	if c.Notes != "" {
 		return r.Verdict, r.store(ctx, c.Notes)
@@ -80,31 +72,18 @@ func Judge(ctx context.Context, c Candidate) (*report.Verdict, error) {
 	return r.Verdict, r.store(ctx, c.Checkpoint, c.Artifact)
 }
 
-// ByOwnScores returns the verdict on a model that is worse than a constant, and nil for any other. It reads neither the data nor the model.
-func (c Candidate) ByOwnScores() *report.Verdict {
-	if len(c.WorseThanConstant) == 0 || !c.Job.Checks(job.CheckModelLogLoss) {
-		return nil
-	}
-	return &report.Verdict{Failures: c.WorseThanConstant}
-}
-
-// ByScores is ByOwnScores, but also fails a model that is clearly behind its linear baseline. A follower's model is spared: no
-// file is to blame for that, and the follower would be left without a model.
-func (c Candidate) ByScores(ctx context.Context) (_ *report.Verdict, err error) {
-	if len(c.WorseThanConstant) == 0 && c.Baseline != nil && !c.Followed && c.Job.Checks(job.CheckModelLogLoss) {
-		c.WorseThanConstant, err = c.Baseline(ctx)
-	}
-	return c.ByOwnScores(), err
+// OwnScores returns the evidence that takes neither the data nor the model.
+func (c Candidate) OwnScores() Evidence {
+	return Evidence{Gate: c.Job.Spec.Gate.Filled(), Baselines: c.Result.WorseThanConstant(c.Job, c.Splits)}
 }
 
 // examination is the state of one verdict in the making.
 type examination struct {
 	Candidate
 	checks
-	// current is the model that the job continued from, and trained its own. Either may be nil.
+	// current is the model that the new one is being compared with, and trained the new one. Either may be nil.
 	current, trained *probe.Model
-	// converged says that the new model has passed checkDivergence.
-	converged bool
+	rivals           []rival
 	// staleTables says that the current model ranks the new records far better with the new side tables than with its own.
 	staleTables bool
 	// shared are the tasks, and their classes, that both predict.
@@ -128,105 +107,113 @@ type examination struct {
 	log eventLog
 }
 
-func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, error) {
+// examine measures a candidate, and returns the record with its verdict.
+func (c Candidate) examine(ctx context.Context) (*record, error) {
 	e := &examination{Candidate: c, Gate: c.Job.Spec.Gate.Filled(), verdict: &report.Verdict{}, retrieval: c.Job.Spec.Data.Retrieval() != nil}
-	if c.Job.Spec.Data.Events != nil {
-		if err := e.openLog(ctx); err != nil {
-			return nil, err
-		}
+	earlier, before, err := e.begin(ctx)
+	if err != nil {
+		return nil, err
 	}
-	before := &record{}
-	var earlier string
-	if from := c.Job.Spec.From.Published(); from != nil {
-		var err error
-		if earlier, err = trained.Earlier(ctx, from); err != nil {
-			return nil, err
-		}
-		found, err := load(ctx, earlier)
-		if err != nil {
-			return nil, err
-		}
-		before = cmp.Or(found, before)
-		if len(before.Files) == 0 {
-			e.note("the earlier model has no statistics of its files, so some checks begin with the next day")
-		}
-	}
-	e.history = history{files: slices.Clone(before.Files), modelAUC: before.AUC, heldOut: before.HeldOut}
-	e.matured, e.shift = before.Matured, before.Shift
-	own := cmp.Or(c.Artifact, c.Checkpoint)
-	if c.Job.Spec.Budget.Serves() { // the earlier model is a checkpoint, and only full models tell which values are new
-		own = c.Checkpoint
-	}
-	err := c.withModel(ctx, own, func(trained *probe.Model) error {
-		e.trained, e.shared = trained, sharedTasks(c.Job.Spec.Data, c.Job.Spec.Data)
-		if err := e.checkLists(ctx); err != nil {
-			return err
-		}
-		if c.Job.Spec.From == nil {
-			if err := e.checkFiles(ctx, measureOnly); err != nil || !c.retrains() {
-				return err
-			}
-			return e.compareRetrained(ctx)
-		}
-		if e.log.job != nil {
-			if err := e.checkTimes(ctx); err != nil || e.log.few() && len(c.Job.Spec.Data.Catalog) == 0 {
-				return err
-			}
-		}
-		return c.withModel(ctx, earlier, func(current *probe.Model) error {
-			e.setCurrent(current)
-			if from := c.Job.Spec.From.Published(); from.StateHash != "" && current.Artifact.Manifest.StateHash != from.StateHash {
-				return fault.Input(fmt.Errorf("%s no longer has the model that the job continued from", from.Model))
-			}
-			e.history.modelAUC = cmp.Or(heldOutAUC(current), before.AUC)
-			if err := e.checkTables(ctx); err != nil || e.log.few() {
-				return err
-			}
-			if err := e.checkFiles(ctx, false); err != nil {
-				return err
-			}
-			return e.compareModels(ctx)
-		})
-	})
-	e.history.modelAUC = cmp.Or(c.MeasuredAUC, e.history.modelAUC)
-	if isInput(err) {
+	if err := e.measureModels(ctx, earlier); isInput(err) {
 		e.fail(report.GateFailure{Check: Unreadable}, "the model cannot be checked: %v", err)
 	} else if err != nil {
-		return nil, fmt.Errorf("publishing gate: %w", err)
+		return nil, err
 	}
-	if i := slices.IndexFunc(e.verdict.Failures, func(f report.GateFailure) bool { return f.Check == Unreadable }); i >= 0 && c.Elsewhere {
-		return nil, fmt.Errorf("publishing gate: %s", e.verdict.Failures[i])
-	}
-	if e.log.few() {
-		e.note("the update has fewer than %d new positive interactions, so its events are not compared with those of other files", leastRecords)
-	}
-	// An update that is no worse than the current model is the better choice, even on a day on which both lose to a constant.
-	scores, err := c.ByScores(ctx)
+	evidence, err := e.evidence(ctx, c)
 	if err != nil {
-		return nil, fmt.Errorf("publishing gate: %w", err)
+		return nil, err
 	}
-	if scores != nil && (c.Job.Spec.From == nil || e.verdict.Models == nil && !e.converged) {
-		e.verdict.Failures = append(e.verdict.Failures, scores.Failures...)
-	}
-	e.verdict.Passed = len(e.verdict.Failures) == 0
 	all := slices.Concat(before.Files, e.verdict.Files)
-	r := &record{Format: recordFormat, Verdict: e.verdict, Files: all[max(0, len(all)-window):], AUC: e.history.modelAUC, HeldOut: e.history.heldOut}
-	r.Matured, r.Shift = e.matured, e.shift
-	r.Fit = e.taskFit
-	r.Recall = c.referenceRecall(before.Recall)
+	r := &record{Format: recordFormat, Verdict: Decide(evidence), Against: c.Replaces, Files: all[max(0, len(all)-window):], Matured: e.matured,
+		AUC: e.history.modelAUC, HeldOut: e.history.heldOut, Fit: e.taskFit, Recall: referenceRecall(evidence.own.recall, before.Recall), Shift: e.shift}
+	if c.Result.FinalStage != nil { // the model's own manifest has no held-out AUC
+		r.AUC = cmp.Or(evidence.own.auc(), r.AUC)
+	}
 	if r.Shift.Time > 0 { // the change may go on, or be over
 		r.Shift.After = r.reference(e.Job.Spec.Data.LabelDelay.Waits()).meanLabel(r.Shift.Time)
 	}
 	if c.Followed {
 		r.Periods = e.findings
 	}
-	if r.Columns, err = c.knownColumns(ctx, before); err != nil {
-		return nil, fmt.Errorf("publishing gate: %w", err)
+	r.Columns, err = c.knownColumns(ctx, before)
+	return r, err
+}
+
+// begin returns the location and the record of the model that the job continues, and takes the reference from that record.
+func (e *examination) begin(ctx context.Context) (earlier string, before *record, err error) {
+	if e.Job.Spec.Data.Events != nil {
+		if err := e.openLog(ctx); err != nil {
+			return "", nil, err
+		}
 	}
-	if measureOnly && scores == nil && !c.retrains() && !slices.ContainsFunc(e.verdict.Failures, func(f report.GateFailure) bool { return f.Check == job.CheckLists }) {
-		r.Verdict = nil
+	if from := e.Job.Spec.From.Published(); from != nil {
+		if earlier, err = trained.Earlier(ctx, from); err != nil {
+			return "", nil, err
+		}
 	}
-	return r, nil
+	if before, err = load(ctx, earlier); err != nil {
+		return "", nil, err
+	}
+	if before = cmp.Or(before, &record{}); earlier != "" && len(before.Files) == 0 {
+		e.note("the earlier model has no statistics of its files, so some checks begin with the next day")
+	}
+	e.history = history{files: slices.Clone(before.Files), modelAUC: before.AUC, heldOut: before.HeldOut}
+	e.matured, e.shift = before.Matured, before.Shift
+	return earlier, before, nil
+}
+
+// measureModels checks the job's files, and scores its model beside the one at earlier and the one that it replaces.
+func (e *examination) measureModels(ctx context.Context, earlier string) error {
+	full := cmp.Or(e.Artifact, e.Checkpoint)
+	if e.Job.Spec.Budget.Serves() { // only a full model tells which values are new
+		full = e.Checkpoint
+	}
+	return e.withModel(ctx, full, func(trained *probe.Model) error {
+		e.trained, e.shared = trained, sharedTasks(e.Job.Spec.Data, e.Job.Spec.Data)
+		err := e.checkLists(ctx)
+		switch {
+		case err != nil:
+		case earlier != "":
+			err = e.measureUpdate(ctx, earlier)
+		case trained != nil:
+			err = e.checkFiles(ctx, !e.Followed)
+		}
+		if err != nil || e.Replaces == "" {
+			return err
+		}
+		return e.measureReplacement(ctx)
+	})
+}
+
+// evidence completes what has been measured of a candidate.
+func (e *examination) evidence(ctx context.Context, c Candidate) (Evidence, error) {
+	// A model that replaces none needs no comparison, so it loses only the reference for the next job.
+	first := c.Job.Spec.From == nil && !c.Followed && c.Replaces == ""
+	unreadable := func(f report.GateFailure) bool { return f.Check == Unreadable }
+	if i := slices.IndexFunc(e.verdict.Failures, unreadable); i >= 0 && c.Elsewhere {
+		return Evidence{}, errors.New(e.verdict.Failures[i].String())
+	} else if i >= 0 && first {
+		e.note("the next day will have no reference: %s", e.verdict.Failures[i])
+		e.verdict.Failures = slices.DeleteFunc(e.verdict.Failures, unreadable)
+	}
+	if e.log.few() {
+		e.note("the update has fewer than %d new positive interactions, so its events are not compared with those of other files", leastRecords)
+	}
+	found := c.OwnScores()
+	found.data, found.live, found.rivals, found.own = *e.verdict, e.live, e.rivals, reportedBy(c.Result)
+	if c.Job.Spec.From != nil { // it has learned those of the earlier jobs too
+		found.own.records = 0
+	}
+	// No file is to blame if a follower's model is behind the linear baseline, and the follower would be left without a model.
+	if len(found.Baselines) > 0 || c.Followed || e.Skips(job.CheckModelLogLoss) {
+		return found, nil
+	}
+	linear, err := c.Linear(ctx)
+	if ctx.Err() != nil || bucket.Passing(err, false) { // the explanation warns of any other error
+		return found, cmp.Or(err, ctx.Err())
+	}
+	found.Baselines = c.Result.BehindLinear(linear, c.Job)
+	return found, nil
 }
 
 func (e *examination) setCurrent(m *probe.Model) {

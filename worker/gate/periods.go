@@ -140,7 +140,7 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 	if err != nil {
 		return err
 	}
-	inOrder, begin := len(e.Parts) == len(files), 0
+	inOrder, begin := len(e.Result.Parts) == len(files), 0
 	if measureOnly {
 		begin = firstMeasured(periods)
 	}
@@ -180,8 +180,8 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		}
 		m.First = e.current == nil && i == 0 || e.log.irregular()
 		switch {
-		case progressive && e.Parts[part].Quality != nil && sound:
-			m.setQuality(*e.Parts[part].Quality, int64(e.Parts[part].Records))
+		case progressive && e.Result.Parts[part].Quality != nil && sound:
+			m.setQuality(*e.Result.Parts[part].Quality, int64(e.Result.Parts[part].Records))
 		case e.current == nil && i == begin && m.AUC != nil: // the model's AUC on its own training records
 			e.fit = *m.AUC
 			if inOrder {

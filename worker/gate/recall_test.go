@@ -25,8 +25,8 @@ func TestARecommenderMustKeepItsRecall(t *testing.T) {
 			t.Errorf("%s: failures %v", name, gate.verdict.Failures)
 		}
 	}
-	small := Candidate{Recommender: &report.Recommender{Events: 3, Methods: []report.Lists{{Recall: 1}}}}
-	if got := small.referenceRecall(&was); *got != was {
+	small := recallOf(&report.Recommender{Events: 3, Methods: []report.Lists{{Recall: 1}}})
+	if got := referenceRecall(small, &was); *got != was {
 		t.Errorf("after a small update, the reference is %+v", got)
 	}
 }

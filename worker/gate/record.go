@@ -24,6 +24,8 @@ const (
 type record struct {
 	Format  int             `json:"format"`
 	Verdict *report.Verdict `json:"verdict,omitempty"`
+	// Against is the current model of a store that the verdict has compared the model with, besides the model that it continues.
+	Against string `json:"against,omitempty"`
 	// Files are the last files that the model and its ancestors were trained on, oldest first.
 	Files []report.FileStats `json:"files"`
 	// Matured is the same for the records whose labels have matured, in a job with a label delay.
@@ -42,6 +44,11 @@ type record struct {
 	Shift job.LabelShift `json:"label_shift,omitzero"`
 	// Periods are those of the model's own job.
 	Periods []Finding `json:"periods,omitempty"`
+}
+
+// stands reports whether the record, which may be nil, has a verdict that holds for replacing a model, or for replacing none.
+func (r *record) stands(replaces string) bool {
+	return r != nil && r.Verdict != nil && (replaces == "" || replaces == r.Against)
 }
 
 // load reads the record of the model at a location; nil: it has none that this version can use.
@@ -77,16 +84,24 @@ func (r *record) store(ctx context.Context, models ...string) error {
 	return nil
 }
 
-// Copy gives a copy of a model the verdict and statistics of the original, unless it has them.
+// Copy gives a model in a store the verdict and the statistics of the original, unless it has them. A model that has
+// failed gets there only if somebody has accepted it.
 func Copy(ctx context.Context, from, to string) error {
-	r, err := load(ctx, to)
-	if r != nil || err != nil {
+	if r, err := load(ctx, to); r != nil || err != nil {
 		return err
 	}
-	if r, err = load(ctx, from); r == nil {
+	return Accept(ctx, from, to)
+}
+
+// Accept stores the record of the model at from beside some copies of it. If the verdict is against the model, it then says
+// that somebody has accepted the model.
+func Accept(ctx context.Context, from string, to ...string) error {
+	r, err := load(ctx, from)
+	if r == nil {
 		return err
 	}
-	return r.store(ctx, to)
+	r.Verdict.Accept()
+	return r.store(ctx, to...)
 }
 
 // Stored returns the verdict that is stored with the model at a location, or nil.

@@ -250,7 +250,8 @@ func TestASampleWithoutTheTailFailsOnlyAWreckedModel(t *testing.T) {
 	}{{1, 2, "model_log_loss"}, {10, 2, ""}, {10, 20, "model_log_loss"}} {
 		recent := report.TaskStats{Task: "y", Labels: 4000, Numbers: &report.NumberStats{Deviation: c.deviation}}
 		gate := checks{Gate: new(job.Gate).Filled(), verdict: &report.Verdict{}}
-		if gate.models(always(1), always(c.prediction), "test", history{files: []report.FileStats{{Tasks: []report.TaskStats{recent}}}}); failures(gate) != c.want {
+		parent := rival{continued: true, recent: history{files: []report.FileStats{{Tasks: []report.TaskStats{recent}}}}}
+		if gate.models(&pair{was: always(1), now: always(c.prediction)}, parent, false); failures(gate) != c.want {
 			t.Errorf("%+v fails %q", c, failures(gate))
 		}
 	}

@@ -30,6 +30,9 @@ const (
 	// leastRecords is how many records it takes to compare a follower's models on a holdout, and the events of a log with earlier ones.
 	leastRecords = 200
 
+	// leastRecordsShare is the share of the current model's training records below which a model from scratch gets no benefit of the doubt.
+	leastRecordsShare = 0.8
+
 	// shortDay is the least number of seconds that the records of a whole day span.
 	shortDay = 20 * 60 * 60
 	// piecesLeast is how many recent periods must continue a day for days to be known to come in pieces.

@@ -113,14 +113,15 @@ func (p *Publisher) admit(ctx context.Context, m *finish.Model, next *successor,
 	if m.Result.Gate.Failed() && !next.force {
 		return follower.HeldBack(m.Result.Gate.Reasons())
 	}
-	if why := unjudged(m.Job, v, failure); why != "" && current != "" {
+	m.Result.Gate.Accept()
+	if why := unjudged(m.Job, failure); why != "" && current != "" {
 		m.Result.Warnings = append(m.Result.Warnings, report.Unjudged+", because "+why)
 	}
 	return nil
 }
 
-// unjudged returns why the gate has not compared a job's model with the current one, given its verdict and its error. It is empty if it has.
-func unjudged(j *job.Job, v *report.Verdict, failure error) string {
+// unjudged returns why the gate has not compared a job's model with the current one, given its error. It is empty if it has.
+func unjudged(j *job.Job, failure error) string {
 	switch {
 	case j.Spec.Data.Format == job.FormatSynthetic:
 		return "the data are generated"
@@ -128,10 +129,6 @@ func unjudged(j *job.Job, v *report.Verdict, failure error) string {
 		return "spec.gate.enabled is false"
 	case failure != nil:
 		return "it has failed, and --force-publish overrules it: " + failure.Error()
-	case j.Spec.From != nil: // it is compared with the model that it continues
-		return ""
-	case v == nil:
-		return "the store had no intact model when the gate ran"
 	}
 	return ""
 }
@@ -156,7 +153,7 @@ func (p *Publisher) PublishRun(ctx context.Context, models, label string, m *fin
 		if err := os.Mkdir(notes, 0o700); err != nil {
 			return err
 		}
-		judge := func() (*report.Verdict, error) { return p.exporter.JudgeRun(ctx, m, models, notes) }
+		judge := func() (*report.Verdict, error) { return p.exporter.JudgeFor(ctx, m, models, notes) }
 		location, err = p.publish(ctx, m, next, judge, func(name string) error {
 			if err := m.AddRun(ctx, models, name, notes); err != nil {
 				return err

@@ -51,11 +51,6 @@ func New(keep int, force bool) *Publisher {
 // SetDispatcher implements follower.Storage.
 func (p *Publisher) SetDispatcher(d *remote.Dispatcher) { p.dispatcher.Store(d) }
 
-func (p *Publisher) judge(ctx context.Context, e *proto.RemoteTask) (*report.Verdict, error) {
-	p.dispatcher.Load().Delegate(ctx, e)
-	return p.exporter.Judge(ctx, e, false)
-}
-
 // add exports a model to its store, with the gate's statistics, unless it is there and intact.
 func (p *Publisher) add(ctx context.Context, e *proto.RemoteTask) error {
 	broken, err := p.exporter.Broken(ctx, e.GetModels(), e.GetName())

@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -44,14 +45,18 @@ func (r *Result) diagnose(warning string) {
 // warnOfScores adds warnings about poor scores, unless they only follow from a failed training that is reported already.
 func (r *Result) warnOfScores(warnings ...string) {
 	if !r.Diagnosed {
-		r.Warnings = append(r.Warnings, warnings...)
+		r.Warnings, r.ScoreWarnings = append(r.Warnings, warnings...), append(r.ScoreWarnings, warnings...)
 	}
 }
 
-// leaveToGate drops the warnings of a model that the publishing gate fails for its loss, because that failure says it all.
-func (r *Result) leaveToGate(j *job.Job, splits []*proto.SplitInfo) {
-	if j.Checks(job.CheckModelLogLoss) && len(r.WorseThanConstant(j, splits)) > 0 {
-		r.Warnings, r.Diagnosed = nil, true
+// AddWarningsOf adds the warnings that another result of the same model has got.
+func (r *Result) AddWarningsOf(other *Result) {
+	for _, w := range other.Warnings {
+		if slices.Contains(other.ScoreWarnings, w) {
+			r.warnOfScores(w)
+		} else {
+			r.Warnings = append(r.Warnings, w)
+		}
 	}
 }
 

@@ -76,7 +76,6 @@ func TestAFailedTrainingGetsOneMessage(t *testing.T) {
 		"the gate has the message": {[]float64{0.5, 3}, true, ""},
 	} {
 		j := new(job.Job{}.WithDefaults())
-		j.Spec.Gate = &job.Gate{Enabled: &c.gate}
 		var r Result
 		for i, loss := range c.losses {
 			valid := Quality{Samples: 5000, LogLoss: loss, AUC: Measure(0.8 - 0.2*float64(i))}
@@ -85,7 +84,9 @@ func TestAFailedTrainingGetsOneMessage(t *testing.T) {
 		}
 		r.addDivergence(j, nil)
 		r.addConstant()
-		r.leaveToGate(j, nil)
+		if c.gate {
+			r.SetVerdict(&Verdict{Failures: r.WorseThanConstant(j, nil)})
+		}
 		r.AddLinear(linearWith(0.61, 0.5), j)
 		if got := strings.Join(r.Warnings, "\n"); len(r.Warnings) != min(1, len(c.want)) || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want only %q", name, got, c.want)

@@ -1,15 +1,21 @@
 package report
 
 import (
+	"encoding/json"
 	"fmt"
+	"slices"
 
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
 
-// Verdict is what the publishing gate found about a job's files and its model.
+// Verdict is what the publishing gate has found about a job's files and its model. A nil Verdict is that of a model that was not judged.
 type Verdict struct {
+	// Passed says that there are no Failures, and Accepted that somebody wants the model in spite of them.
 	Passed   bool          `json:"passed"`
+	Accepted bool          `json:"accepted,omitempty"`
 	Failures []GateFailure `json:"failures,omitempty"`
 	// Notes say what could not be compared, and why.
 	Notes []string    `json:"notes,omitempty"`
@@ -18,8 +24,83 @@ type Verdict struct {
 	Models *ModelComparison `json:"models,omitempty"`
 }
 
-// Failed reports whether there is a verdict, and it is against the model.
+// The states of a verdict.
+const (
+	VerdictPassed    = "passed"
+	VerdictFailed    = "failed"
+	VerdictAccepted  = "accepted"
+	VerdictNotJudged = "not judged"
+)
+
+// State returns one of the four.
+func (v *Verdict) State() string {
+	switch {
+	case v == nil:
+		return VerdictNotJudged
+	case v.Passed:
+		return VerdictPassed
+	case v.Accepted:
+		return VerdictAccepted
+	}
+	return VerdictFailed
+}
+
+// Failed reports whether the verdict is against the model, even if somebody has accepted the model.
 func (v *Verdict) Failed() bool { return v != nil && !v.Passed }
+
+// HoldsBack reports whether the model must not be delivered.
+func (v *Verdict) HoldsBack() bool { return v.State() == VerdictFailed }
+
+// Accept notes that somebody wants the model, if it has failed.
+func (v *Verdict) Accept() {
+	if v.Failed() {
+		v.Accepted = true
+	}
+}
+
+// reasonMax bounds each text of a verdict in a job's status.
+const reasonMax = 600
+
+// ForStatus encodes the verdict for proto.JobStatus, where its size must be bounded.
+func (v *Verdict) ForStatus() ([]byte, error) {
+	if v == nil {
+		return nil, nil
+	}
+	brief := Verdict{Passed: v.Passed, Accepted: v.Accepted, Models: v.Models}
+	for _, f := range v.Failures[:min(len(v.Failures), failuresShown)] {
+		f.Reason = show.Clip(f.Reason, reasonMax)
+		brief.Failures = append(brief.Failures, f)
+	}
+	for _, note := range v.Notes[:min(len(v.Notes), failuresShown)] {
+		brief.Notes = append(brief.Notes, show.Clip(note, reasonMax))
+	}
+	return json.Marshal(brief)
+}
+
+// VerdictOf returns the verdict that a coordinator has stored with a job. One that cannot be decoded holds the model back.
+func VerdictOf(s *proto.JobStatus) *Verdict {
+	if len(s.GetVerdict()) == 0 {
+		return nil
+	}
+	v := new(Verdict)
+	if err := json.Unmarshal(s.GetVerdict(), v); err != nil {
+		return &Verdict{Failures: []GateFailure{{Reason: "the stored verdict cannot be read: " + err.Error()}}}
+	}
+	if s.GetPublication().GetModel() != "" {
+		v.Accept()
+	}
+	return v
+}
+
+// SetVerdict adds the publishing gate's verdict. If that fails the model for its loss, the warnings about the scores go, because
+// they only follow from the same cause.
+func (r *Result) SetVerdict(v *Verdict) {
+	r.Gate = v
+	if v != nil && slices.ContainsFunc(v.Failures, func(f GateFailure) bool { return f.Check == job.CheckModelLogLoss }) {
+		r.Warnings = slices.DeleteFunc(r.Warnings, func(w string) bool { return slices.Contains(r.ScoreWarnings, w) })
+		r.Diagnosed = true
+	}
+}
 
 // GateFailure is a check that failed. It is about a File, or about a Table, which is a side table or a catalog, or else about the model.
 type GateFailure struct {
@@ -173,10 +254,8 @@ func (v *Verdict) Lines() []string {
 	if v == nil {
 		return nil
 	}
-	lines := []string{"publishing gate: passed"}
-	if !v.Passed {
-		lines = append([]string{"publishing gate: FAILED"}, v.Reasons()...)
-	}
+	words := map[string]string{VerdictPassed: "passed", VerdictFailed: "FAILED", VerdictAccepted: "FAILED, and accepted all the same"}
+	lines := append([]string{"publishing gate: " + words[v.State()]}, v.Reasons()...)
 	if m := v.Models; m != nil && len(m.Tasks) > 0 {
 		for _, t := range m.Tasks {
 			lines = append(lines, fmt.Sprintf("on %s %s records, the %s of task %s went from %s to %s", show.Grouped(m.Records), m.Split, t.Metric, t.Task, t.Current, t.New))
@@ -191,12 +270,19 @@ func (v *Verdict) Lines() []string {
 	return lines
 }
 
-// HeldOutAUC is what the model has reached on the test split, or else on the validation split, before it trained on them; 0: unknown.
-func (r *Result) HeldOutAUC() float64 {
+// HeldOut returns what the exported model has reached on the test split, or else on the validation split, before it trained on them.
+// Its Samples are 0 if that is unknown.
+func (r *Result) HeldOut() Quality {
 	for _, split := range []string{"test", "valid"} {
 		if q, ok := r.Measured()[split]; ok && q.AUC.Defined() {
-			return float64(q.AUC)
+			costs := r.BudgetCosts(split)
+			q.AUC -= Measure(costs[""].AUC)
+			q.Tasks = slices.Clone(q.Tasks)
+			for i, t := range q.Tasks {
+				q.Tasks[i].AUC -= Measure(costs[t.Task].AUC)
+			}
+			return q
 		}
 	}
-	return 0
+	return Quality{}
 }

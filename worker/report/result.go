@@ -79,6 +79,8 @@ type Result struct {
 	Notices  []dataset.Notice `json:"notices,omitempty"`
 	// Diagnosed says that a warning or the publishing gate reports a failed training: see warnOfScores.
 	Diagnosed bool `json:"-"`
+	// ScoreWarnings are the Warnings that warnOfScores has added.
+	ScoreWarnings []string `json:"-"`
 	// Fields are those of the data.
 	Fields   []Field      `json:"fields,omitempty"`
 	Cluster  Cluster      `json:"cluster"`
@@ -190,7 +192,7 @@ func New(s *proto.JobStatus) (*Result, error) {
 	}
 	r.addFinalStage(s, j)
 	r.addCalibration(s, j)
-	r.leaveToGate(j, s.GetSplits())
+	r.SetVerdict(VerdictOf(s))
 	if text := s.GetSearch(); len(text) > 0 {
 		r.Search = new(strategy.Report)
 		if err := json.Unmarshal(text, r.Search); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 // A serving budget exports a smaller model than the one that was trained. A result then has the exported model's scores in
@@ -49,6 +50,26 @@ func (r *Result) SetFrontier(f *frontier.Frontier) error {
 	r.FullMetrics, r.Metrics = r.Metrics, exported
 	r.CompareExported()
 	return nil
+}
+
+// BudgetCost is how much lower the AUC is in a budget's smaller model than in the full one, and how much higher the loss.
+type BudgetCost struct{ AUC, LogLoss float64 }
+
+// BudgetCosts returns those on a split by task, with the mean of all tasks under "". It is empty unless both models were scored there.
+func (r *Result) BudgetCosts(split string) map[string]BudgetCost {
+	full, small := r.FullMetrics[split], r.Metrics[split]
+	if full.Samples == 0 || small.Samples == 0 {
+		return nil
+	}
+	costs := map[string]BudgetCost{}
+	add := func(full, small Quality) {
+		costs[full.Task] = BudgetCost{show.Finite(float64(full.AUC - small.AUC)), small.LogLoss - full.LogLoss}
+	}
+	add(full, small)
+	for _, task := range full.Tasks {
+		add(task, small.Of(task.Task))
+	}
+	return costs
 }
 
 // CompareExported puts the scores of a budget's smaller model beside the simple baselines, in place of the full model's.

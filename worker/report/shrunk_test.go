@@ -36,7 +36,7 @@ func TestABudgetShowsTheScoresOfTheExportedModel(t *testing.T) {
 	if err := r.SetFrontier(r.Frontier); err != nil { // as the export does
 		t.Fatal(err)
 	}
-	if r.Metrics["test"].AUC != 0.51 || r.FullMetrics["test"].AUC != 0.70 || r.Compared["test"].Model.AUC != 0.51 || r.HeldOutAUC() != 0.70 {
+	if r.Metrics["test"].AUC != 0.51 || r.FullMetrics["test"].AUC != 0.70 || r.Compared["test"].Model.AUC != 0.51 || r.HeldOut().AUC != 0.51 {
 		t.Errorf("metrics %+v, of the full model %+v, compared %+v", r.Metrics, r.FullMetrics, r.Compared)
 	}
 	var brief, summary, page strings.Builder

@@ -40,6 +40,9 @@ type Status struct {
 	IDs        []IDCount `json:"ids,omitempty"`
 	SpecDigest string    `json:"spec_digest"`
 	ModelHash  string    `json:"model_hash,omitempty"`
+	// Verdict is the state of the publishing gate's verdict on a job that is done, and Gate has its reasons.
+	Verdict string   `json:"verdict,omitempty"`
+	Gate    *Verdict `json:"gate,omitempty"`
 	// RestoredFrom is the checkpoint that the job has continued from, if it has.
 	RestoredFrom string `json:"restored_from,omitempty"`
 	// Publication is there when the coordinators publish the job's model.
@@ -117,6 +120,10 @@ func StatusOf(s *proto.JobStatus) Status {
 	j.RestoredFrom, j.Resharding, j.Outage = s.GetRestoredFrom(), ReshardingOf(s), s.GetOutage()
 	if p := s.GetPublication(); p != nil {
 		j.Publication = &Publication{p.GetModels(), p.GetModel(), p.GetError(), p.GetHeldBack()}
+	}
+	if s.GetPhase() == proto.Phase_PHASE_DONE {
+		j.Gate = VerdictOf(s)
+		j.Verdict = j.Gate.State()
 	}
 	if json.Valid(s.GetSpec()) {
 		j.Spec = s.GetSpec()
@@ -201,6 +208,14 @@ func Phase(p proto.Phase) string {
 		return n
 	}
 	return "unknown"
+}
+
+// State is a job's phase for people. A job whose model has failed the publishing gate is held back, and not done.
+func State(s *proto.JobStatus) string {
+	if VerdictOf(s).HoldsBack() || len(s.GetPublication().GetHeldBack()) > 0 {
+		return "held back"
+	}
+	return Phase(s.GetPhase())
 }
 
 // OwnerLines say who has submitted and cancelled a job, and who else has one of its name.

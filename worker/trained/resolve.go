@@ -103,7 +103,7 @@ func failedGate(ctx context.Context, dir string) bool {
 // notExported says why the working directory of a run does not stand for an artifact.
 func notExported(ctx context.Context, dir string) error {
 	if failedGate(ctx, dir) {
-		return fmt.Errorf("%s: %w, as its report explains: name an earlier run; to accept the model, move %s to %s there, or write that with fathom export --checkpoint",
+		return fmt.Errorf("%s: %w, as its report explains: name an earlier run; to accept the model, move %s to %s there, or write that with fathom export --checkpoint --fail-on-gate=false",
 			dir, errHeldBack, CandidateDir, ModelDir)
 	}
 	if j, err := job.FromJSON(readMarker(ctx, dir, JobFile)); err == nil && len(j.Spec.Train.Seeds) > 0 {

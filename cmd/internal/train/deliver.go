@@ -14,9 +14,6 @@ import (
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
-// HoldsBack reports whether the verdict on a model keeps it out of ExportDir.
-func (s *Session) HoldsBack(m *finish.Model) bool { return m.Result.Gate.Failed() && !s.Force }
-
 // finish has the publishing gate judge the model of a job that is done. The model is exported to trained.CandidateDir, and moves
 // to ExportDir once it has passed, so not even a killed run leaves an unchecked model there. folder is that of a seed, or empty.
 func (s *Session) finish(ctx context.Context, last *proto.JobStatus, early *finish.EarlyExplanation, folder string) (*finish.Model, error) {
@@ -48,7 +45,7 @@ func (s *Session) finish(ctx context.Context, last *proto.JobStatus, early *fini
 	if err := s.judge(ctx, m); err != nil {
 		return nil, err
 	}
-	if s.HoldsBack(m) {
+	if m.Result.Gate.HoldsBack() {
 		return m, m.Move(candidate)
 	}
 	if err := m.Move(m.Destination); err != nil {
@@ -62,8 +59,8 @@ func (s *Session) finish(ctx context.Context, last *proto.JobStatus, early *fini
 
 // judge adds the verdict. A model that is held back gets a checkpoint, unless its job has left one.
 func (s *Session) judge(ctx context.Context, m *finish.Model) error {
-	err := persist(ctx, m.Job, s.Begin.Tell, func() error { return m.Judge(ctx) })
-	if err == nil && s.HoldsBack(m) && m.Checkpoint == "" { // the servers' data are about to be deleted
+	err := persist(ctx, m.Job, s.Begin.Tell, func() error { return m.Judge(ctx, s.Force) })
+	if err == nil && m.Result.Gate.HoldsBack() && m.Checkpoint == "" { // the servers' data are about to be deleted
 		m.Result.AddCheckpoint(s.Control.Checkpoint(ctx, &proto.CheckpointRequest{Job: m.Result.Job}))
 	}
 	return cmp.Or(context.Cause(ctx), err)

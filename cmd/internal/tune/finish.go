@@ -88,22 +88,27 @@ func (t *Tuner) Finish(ctx context.Context) (*Result, error) {
 	} else if _, _, err := t.evaluateTrials(ctx, []*Trial{best}, t.testSplits(), &r.Best); err != nil {
 		return nil, err
 	}
-	var err error
-	if r.Gate, err = t.judge(ctx, &r.Best, best); err != nil {
+	run, err := t.runOf(best)
+	if err != nil {
 		return nil, err
 	}
+	m, err := t.judged(ctx, best, run, r.Best)
+	if err != nil {
+		return nil, err
+	}
+	r.Gate = m.Result.Gate
 	if err := t.deliver(r, best); err != nil {
 		return nil, err
 	}
 	if t.unreadable == nil && !r.Gate.Failed() {
-		if err := t.addEnsemble(ctx, r, best); err != nil {
+		if err := t.addEnsemble(ctx, r, best, m); err != nil {
 			return nil, err
 		}
 	}
 	if r.Best.Before != nil {
 		r.Notes = append(r.Notes, finalNote(t.base))
 	}
-	if err := t.report(ctx, r, best); err != nil {
+	if err := t.report(ctx, r, best, m, run); err != nil {
 		r.Notes = append(r.Notes, fmt.Sprintf("The best trial has no report: %v", err))
 	}
 	r.WallSeconds = t.spent()
@@ -124,25 +129,11 @@ func (t *Tuner) runOf(trial *Trial) (*report.Run, error) {
 }
 
 // report explains the best model, and writes its page.
-func (t *Tuner) report(ctx context.Context, r *Result, best *Trial) error {
-	run, err := t.runOf(best)
-	if err != nil {
-		return err
-	}
-	m := finish.Model{Result: run.Result}
-	if q, ok := r.Best.Metrics["test"]; ok {
-		m.Result.Metrics["test"], m.Result.Splits["test"] = q, q.Samples
-		if f := m.Result.FinalStage; f != nil && r.Best.Before != nil {
-			if f.Before["test"] = r.Best.Before["test"]; t.base.TestsAtEnd() {
-				m.Result.ScoredAtEnd("test", q)
-			}
-		}
-	}
+func (t *Tuner) report(ctx context.Context, r *Result, best *Trial, m *finish.Model, run *report.Run) error {
 	manifest, err := artifact.ReadManifest(r.Best.Artifact)
 	if err != nil {
 		return err
 	}
-	m.Result.Gate = r.Gate
 	m.Job, m.Result.Artifact = t.base, report.ArtifactOf(r.Best.Artifact, manifest)
 	if m.Explainable() {
 		m.Unexplained(m.ExplainWith(ctx, t.measuredOf(best)))
@@ -169,7 +160,7 @@ func (t *Tuner) testSplits() []string {
 }
 
 // addEnsemble writes the ensemble, if it is better than the best trial and passes the publishing gate.
-func (t *Tuner) addEnsemble(ctx context.Context, r *Result, best *Trial) error {
+func (t *Tuner) addEnsemble(ctx context.Context, r *Result, best *Trial, judged *finish.Model) error {
 	if err := t.scoreCandidates(ctx); err != nil {
 		return err
 	}
@@ -185,11 +176,7 @@ func (t *Tuner) addEnsemble(ctx context.Context, r *Result, best *Trial) error {
 		if e.Scores, e.MeasuredScores, err = t.evaluateTrials(ctx, members, slices.Concat([]string{"valid"}, t.testSplits()), m); err != nil {
 			return err
 		}
-		verdict, err := t.judge(ctx, m, best)
-		if err != nil {
-			return err
-		}
-		if t.value(m.Metrics["valid"]) > t.value(*best.Valid) && !verdict.Failed() {
+		if t.value(m.Metrics["valid"]) > t.value(*best.Valid) && passes(m, judged) {
 			if err := artifact.WriteEnsemble(m.Artifact, e, dirs); err != nil {
 				return err
 			}

@@ -41,8 +41,10 @@ type Tuner struct {
 	ClusterSets []string
 	// OwnCheckpoints puts the trials' checkpoints into Dir, and deletes them as soon as they are of no use.
 	OwnCheckpoints bool
-	View           *View
-	Now            func() time.Time
+	// Force delivers the best model even if it has failed the publishing gate.
+	Force bool
+	View  *View
+	Now   func() time.Time
 
 	base    *job.Job
 	began   time.Time

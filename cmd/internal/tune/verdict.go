@@ -6,48 +6,53 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/ps/artifact"
-	"github.com/fathom-train/fathom/worker/explain"
 	"github.com/fathom-train/fathom/worker/finish"
+	"github.com/fathom-train/fathom/worker/gate"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
 )
 
-// judge returns the publishing gate's verdict on a model that was scored. Like the first model of a run, it has one only if it fails.
-func (t *Tuner) judge(ctx context.Context, m *Model, trial *Trial) (*report.Verdict, error) {
-	j, _, err := t.JobWith(trial.Sets)
+// judged returns the model of the best trial, with the test scores in tested and with the publishing gate's verdict. run is the trial's.
+func (t *Tuner) judged(ctx context.Context, best *Trial, run *report.Run, tested Model) (*finish.Model, error) {
+	j, err := job.FromJSON(run.Spec)
 	if err != nil {
 		return nil, err
 	}
-	scores := report.Result{Metrics: m.Metrics}
-	judged := finish.Model{Job: j, WorseThanConstant: scores.WorseThanConstant(j, t.Counts.Splits)}
-	if t.unreadable == nil {
-		judged.Baseline = func(ctx context.Context) ([]report.GateFailure, error) { return t.behindBaseline(ctx, trial) }
+	j.Spec.Data.Root = t.base.Spec.Data.Root
+	r := run.Result
+	if q, ok := tested.Metrics["test"]; ok {
+		r.Metrics["test"], r.Splits["test"] = q, q.Samples
+		if f := r.FinalStage; f != nil && tested.Before != nil {
+			if f.Before["test"] = tested.Before["test"]; t.base.TestsAtEnd() {
+				r.ScoredAtEnd("test", q)
+			}
+		}
 	}
-	return judged.ByScores(ctx)
+	c := gate.Candidate{Job: j, Result: r, Splits: t.Counts.Splits, Artifact: t.artifactOf(best)}
+	if measured := t.measuredOf(best); measured != c.Artifact {
+		c.Measured = measured
+	}
+	m := finish.Of(c)
+	if t.unreadable == nil || !j.Gated() {
+		return m, m.Judge(ctx, t.Force)
+	}
+	r.SetVerdict(gate.Decide(m.OwnScores()))
+	if t.Force {
+		r.Gate.Accept()
+	}
+	return m, nil
 }
 
-// behindBaseline returns the failure of a trial that is clearly behind its linear baseline.
-func (t *Tuner) behindBaseline(ctx context.Context, trial *Trial) ([]report.GateFailure, error) {
-	run, err := t.runOf(trial)
-	if err != nil {
-		return nil, err
-	}
-	manifest, err := artifact.ReadManifest(t.measuredOf(trial))
-	if err != nil {
-		return nil, err
-	}
-	fitted, err := job.FromJSON(manifest.Job)
-	if err != nil {
-		return nil, err
-	}
-	fitted.Spec.Data.Root, fitted.Spec.Data.Synthetic = t.base.Spec.Data.Root, t.base.Spec.Data.Synthetic
-	linear, err := explain.Baseline(ctx, run.Result, fitted)
-	return run.Result.BehindLinear(linear, t.base), err
+// passes reports whether the scores of an ensemble pass the publishing gate, as those of its best member have.
+func passes(ensemble *Model, best *finish.Model) bool {
+	c := best.Candidate
+	c.Result = &report.Result{Metrics: ensemble.Metrics}
+	return !c.Job.Gated() || gate.Decide(c.OwnScores()).Passed
 }
 
-// deliver puts the best trial's model where other commands find it, or into trained.CandidateDir if it has failed the gate.
+// deliver puts the best trial's model where other commands find it, or into trained.CandidateDir if the gate holds it back.
 func (t *Tuner) deliver(r *Result, best *Trial) error {
-	if !r.Gate.Failed() {
+	if !r.Gate.HoldsBack() {
 		return artifact.Link(t.artifactOf(best), filepath.Join(t.Dir, trained.ModelDir))
 	}
 	r.Artifact, r.Best.Artifact = "", filepath.Join(t.Dir, trained.CandidateDir)

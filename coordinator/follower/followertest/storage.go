@@ -20,7 +20,8 @@ func (Storage) SetDispatcher(*remote.Dispatcher) {}
 func (Storage) Span(context.Context, *job.Job, chain.File) (timespan.Span, error) {
 	return timespan.Span{}, nil
 }
-func (Storage) Merge(context.Context, follower.MergeOrder) (bool, error) { return false, nil }
+func (Storage) Merge(context.Context, follower.MergeOrder) (bool, error)   { return false, nil }
+func (Storage) Verdict(context.Context, *proto.RemoteTask) ([]byte, error) { return nil, nil }
 func (Storage) Judge(context.Context, *proto.JobStatus, string) (*chain.Rejection, error) {
 	return nil, nil
 }

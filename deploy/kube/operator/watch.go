@@ -138,6 +138,8 @@ func (p *pass) watchJob(of *proto.JobStatus) (err error) {
 	case proto.Phase_PHASE_DONE:
 		s.Progress = "100%"
 		switch held := publication.GetHeldBack(); {
+		case settings.Publish == "" && report.VerdictOf(of).HoldsBack():
+			p.fail(reasonHeldBack, "the publishing gate holds the model back, unless you export it with --fail-on-gate=false: "+strings.Join(report.VerdictOf(of).Reasons(), "; "))
 		case settings.Publish == "":
 			p.enter(phaseComplete, "the model is only on the servers, so the cluster stays: set spec.launch.publish to publish it")
 		case publication.GetModels() != settings.Publish || len(held) > 0 && settings.ForcePublish:

@@ -140,6 +140,9 @@ func (e codedError) Unwrap() error { return e.error }
 // WithExitCode returns an error that ends the process with the given code.
 func WithExitCode(err error, code int) error { return codedError{err, code} }
 
+// AcceptingExport says how to get a model that the publishing gate holds back on a cluster or in a checkpoint.
+const AcceptingExport = "to accept it, give fathom export the flag --fail-on-gate=false"
+
 // GateFailure is the error of a command whose model has failed the publishing gate.
 func GateFailure(reasons []string) error {
 	return WithExitCode(errors.New("the model has failed the publishing gate:\n"+strings.Join(reasons, "\n")), ExitGate)

@@ -67,5 +67,5 @@ func listRow(a *app.App, s *proto.JobStatus) []string {
 		auc = fmt.Sprintf("%.4f", v.GetAuc())
 	}
 	age := a.Now().Sub(time.Unix(0, s.GetCreatedUnixNano())).Seconds()
-	return []string{s.GetJob(), report.Phase(s.GetPhase()), fmt.Sprintf("%s/%s", show.Grouped(s.GetStep()), show.Grouped(s.GetSteps())), auc, show.Seconds(age)}
+	return []string{s.GetJob(), report.State(s), fmt.Sprintf("%s/%s", show.Grouped(s.GetStep()), show.Grouped(s.GetSteps())), auc, show.Seconds(age)}
 }

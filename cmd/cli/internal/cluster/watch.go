@@ -37,7 +37,7 @@ to standard error as one JSON object per line, and the result goes to standard o
 			return err
 		}
 		if s.GetPublication().GetModels() == "" {
-			return PrintDone(ctx, a, o, s)
+			return PrintDone(a, o, s)
 		}
 		return watchPublication(ctx, a, c, o, s)
 	})
@@ -55,11 +55,11 @@ func watchPublication(ctx context.Context, a *app.App, c control.API, o app.Outp
 	w := NewPublishWatch(s.GetPublication().GetModels(), publishPatience, j.Spec.Cluster.OutageLimit())
 	w.created = s.GetCreatedUnixNano()
 	model, end := AwaitPublication(ctx, a, c, s, w)
-	if err := PrintDone(ctx, a, o, s); err != nil {
+	if err := PrintDone(a, o, s); err != nil {
 		return err
 	}
 	if end != nil {
-		return Unpublished(s.GetJob(), end, "the coordinator needs --force-publish; fathom export gives you a copy", "watch again once the cause is gone")
+		return Unpublished(s.GetJob(), end, "the coordinator needs --force-publish; fathom export --fail-on-gate=false gives you a copy", "watch again once the cause is gone")
 	}
 	if o == app.OutputText {
 		fmt.Fprintf(a.Out, "published %s\n", text.Line(model))
@@ -67,26 +67,20 @@ func watchPublication(ctx context.Context, a *app.App, c control.API, o app.Outp
 	return nil
 }
 
-// PrintDone is PrintFollowed for the last status of a job on a cluster. It fails for a model that no store judges, and that is
-// worse than a constant or clearly behind its linear baseline.
-func PrintDone(ctx context.Context, a *app.App, o app.Output, s *proto.JobStatus) error {
+// PrintDone is PrintFollowed for the last status of a job on a cluster. It fails for a model that the publishing gate holds back,
+// unless a store has yet to say that.
+func PrintDone(a *app.App, o app.Output, s *proto.JobStatus) error {
 	m, err := finish.New(s, "")
 	if err != nil {
 		return err
 	}
-	unjudged := s.GetPublication().GetModels() == "" // a store has the whole gate run
-	if unjudged {
-		if m.Result.Gate, err = m.JudgeScores(ctx); err != nil {
-			return err
-		}
-	}
 	if m.Job.Spec.Budget.Serves() && m.Result.Budget == nil && o == app.OutputText {
 		defer fmt.Fprintln(a.Err, "\nThese are the figures of the full model. fathom export fits it into its budget, and compares the two.")
 	}
-	if err := PrintFollowed(a, o, m.Result); err != nil || !unjudged || !m.Result.Gate.Failed() {
+	if err := PrintFollowed(a, o, m.Result); err != nil || s.GetPublication().GetModels() != "" || !m.Result.Gate.HoldsBack() {
 		return err
 	}
-	return app.GateFailure(m.Result.Gate.Reasons())
+	return fmt.Errorf("the model is held back; %s\n%w", app.AcceptingExport, app.GateFailure(m.Result.Gate.Reasons()))
 }
 
 // PrintFollowed writes the result of a job whose progress has been shown, which had the notices about the data.

@@ -17,7 +17,7 @@ import (
 func handOver(ctx context.Context, a *app.App, c *launch.Cluster, done *proto.JobStatus, outage time.Duration, f *launchFlags) error {
 	name := done.GetJob()
 	if f.Launch.Publish == "" {
-		err := cluster.PrintDone(ctx, a, app.OutputText, done)
+		err := cluster.PrintDone(a, app.OutputText, done)
 		fmt.Fprintf(a.Err, "\nThe model is on the servers of the cluster. To get it, launch again with --publish URL, or run:\n  fathom export --on kubernetes -n %s --cluster %s --out DIR\n",
 			text.Shell(c.Namespace()), name)
 		return err
@@ -32,7 +32,7 @@ func handOver(ctx context.Context, a *app.App, c *launch.Cluster, done *proto.Jo
 		model, err = cluster.AwaitPublication(ctx, a, control, done, w)
 		return err
 	})
-	if err := cluster.PrintDone(ctx, a, app.OutputText, done); err != nil {
+	if err := cluster.PrintDone(a, app.OutputText, done); err != nil {
 		return err
 	}
 	if err != nil {

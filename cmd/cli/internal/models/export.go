@@ -1,25 +1,20 @@
 package models
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
 	"github.com/fathom-train/fathom/coordinator/frontier"
-	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/control"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps/artifact"
 	"github.com/fathom-train/fathom/worker/budget"
-	"github.com/fathom-train/fathom/worker/finish"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained"
 )
@@ -33,6 +28,8 @@ func NewExport(a *app.App) *cobra.Command {
 		o    onnxFlags
 		r    roundFlags
 		b    budget.Options
+
+		failOnGate bool
 	)
 	cmd := &cobra.Command{
 		Use:   "export [JOB] --out DIR",
@@ -56,6 +53,8 @@ The model to export is one of these:
   --checkpoint   a checkpoint, or the newest one in a folder of checkpoints.
   --model        an existing artifact, to quantize, convert or compare. By itself, it
                  copies a model out of a store, with the files that it shares there.
+
+A job or a checkpoint that has failed the publishing gate needs --fail-on-gate=false.
 
 Budgets (docs/budgets.md): a job or checkpoint that was trained with --budget is
 exported within that budget, which reads a sample of its data. --serving-budget
@@ -102,10 +101,10 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 					return shrink(cmd.Context(), a, shrunk, dir, b)
 				}
 				if from != "" {
-					return budget.Export(cmd.Context(), from, dir, b)
+					return exportCheckpoint(cmd.Context(), a, from, dir, b, failOnGate)
 				}
 				err = a.WithServers(&f, app.OptionalArg(args), func(c control.API, self *identity.Source) (err error) {
-					m, err = exportJob(cmd.Context(), a, c, self, app.OptionalArg(args), dir, b)
+					m, err = exportJob(cmd.Context(), a, c, self, app.OptionalArg(args), dir, b, failOnGate)
 					return err
 				})
 				return m, err
@@ -155,54 +154,12 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 		})
 	})
 	cmd.Flags().IntVar(&b.Point, "point", 0, "export the point with this `NUMBER` on the frontier of the serving budget")
+	cmd.Flags().BoolVar(&failOnGate, "fail-on-gate", true, "refuse a job or a checkpoint that has failed the publishing gate, with exit code 65; =false accepts the model")
 	r.add(cmd)
 	c.add(cmd)
 	o.add(cmd)
 	f.Add(cmd)
 	return cmd
-}
-
-// exportJob exports a job by its name; the empty name means the newest.
-func exportJob(ctx context.Context, a *app.App, c control.API, self *identity.Source, name, dir string, o budget.Options) (*artifact.Manifest, error) {
-	s, err := c.Status(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	a.TellWhose(s)
-	switch s.GetPhase() {
-	case proto.Phase_PHASE_DONE:
-		m, err := finish.New(s, o.Root)
-		if err != nil {
-			return nil, err
-		}
-		verdict, err := m.JudgeScores(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if verdict.Failed() { // an export is the way to get such a model all the same
-			a.Warn(verdict.Reasons()...)
-		}
-		return m.Export(ctx, dir, o, func() (*artifact.Manifest, error) {
-			if _, err := c.Groups(ctx, control.NameOf(s)); (!app.IsSubmitter(self) || m.Checkpoint == "") && status.Code(err) != codes.FailedPrecondition {
-				return a.ExportServers(ctx, c, self, s, dir, func(float64) {})
-			}
-			if why := s.GetCheckpointError(); m.Checkpoint == "" && why != "" {
-				return nil, fmt.Errorf("the servers do not hold job %s any more, and no checkpoint has its model: %s; train it again", s.GetJob(), why)
-			}
-			if m.Checkpoint == "" {
-				return nil, fmt.Errorf("the servers do not hold job %s any more, and no checkpoint has its model: train it again with spec.checkpoint.dir or --publish", s.GetJob())
-			}
-			return budget.Export(ctx, m.Checkpoint, dir, o)
-		})
-	case proto.Phase_PHASE_FAILED, proto.Phase_PHASE_CANCELLED:
-		return nil, fault.Input(fmt.Errorf("job %s has no trained model: it is %s; export its newest checkpoint with --checkpoint", s.GetJob(), report.Phase(s.GetPhase())))
-	}
-	// Training continues on the servers, so only a checkpoint has a consistent state.
-	info, err := c.Checkpoint(ctx, &proto.CheckpointRequest{Job: control.NameOf(s)})
-	if err != nil {
-		return nil, err
-	}
-	return budget.Export(ctx, info.GetLocation(), dir, o)
 }
 
 func tellArtifact(a *app.App, output app.Output, dir string, m *artifact.Manifest, found *frontier.Frontier) error {

@@ -78,7 +78,7 @@ func (p *liveProgress) draw(now time.Time) {
 
 // Lines says in a few lines how a job is, with a bar that fits the width.
 func Lines(s *proto.JobStatus, restarts map[string]int, width int) []string {
-	head := s.GetJob() + "  " + report.Phase(s.GetPhase())
+	head := s.GetJob() + "  " + report.State(s)
 	if s.GetEpochs() > 0 && s.GetEpoch() > 0 && !namesEpoch(s) {
 		head += "  " + epoch(s)
 	}

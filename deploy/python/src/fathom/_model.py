@@ -28,7 +28,7 @@ from ._running import REPORT, RESULT, RUN, begin, execute
 
 MANIFEST = "manifest.json"
 ATTEMPTS = 3
-PUBLISHING = ("--publish", "--force-publish", "--keep-models", "--fail-on-gate")  # flags of run that tune lacks
+PUBLISHING = ("--publish", "--force-publish", "--keep-models")  # flags of run that tune lacks
 SHORT_JOB = "data: {}\n"  # with --from, it stands for the job of that run
 
 

@@ -46,7 +46,7 @@ def execute(folder: Folder, recipe: Recipe, progress: bool, **options: Any) -> F
     except BaseException as error:
         folder.keep()
         if isinstance(error, FathomError) and error.code == EXIT_GATE:
-            accepting = " With fail_on_gate=False, the call returns such a model." if recipe.command == "run" else ""
+            accepting = " With fail_on_gate=False, the call returns such a model."
             accepting = " With force_publish=True, the call publishes such a model." if "not published" in str(error) else accepting
             error.add_note(f"The report is {directory / REPORT}.{accepting}")
         else:
