@@ -18,7 +18,7 @@ import (
 // checkTables compares the side tables or the catalog of the new model with those of the current one. Call it before the days
 // are checked, so that they are not blamed for a table.
 func (e *examination) checkTables(ctx context.Context) error {
-	faults, err := trained.CompareTables(ctx, e.current.Artifact, cmp.Or(e.log.job, e.Job))
+	faults, err := trained.CompareTables(ctx, trained.Member{Artifact: e.current.Artifact, Job: e.current.Job}, cmp.Or(e.log.job, e.Job))
 	if err == nil && len(faults) == 0 {
 		faults, err = e.scoreTables(ctx)
 	}

@@ -87,6 +87,9 @@ func (m *Model) replaceCatalog(ctx context.Context, files []string, items *datas
 	return nil
 }
 
+// A first catalog with over otherCatalogRatio times the artifact's items is another table, and no version of the artifact's.
+const otherCatalogRatio = 10
+
 // checkCatalog compares the items of some files with those in service. The first files are compared with the artifact's items, if it
 // has any, and may select few of those, such as today's stock.
 func (m *Model) checkCatalog(files []string, items *dataset.Catalog) error {
@@ -94,7 +97,7 @@ func (m *Model) checkCatalog(files []string, items *dataset.Catalog) error {
 	if old := m.replaced.Load(); old != nil {
 		return check.OfCatalog(files[0], old.Catalog, items).Err()
 	}
-	if m.own == nil {
+	if m.own == nil || items.Len() > otherCatalogRatio*m.own.Len() {
 		return nil
 	}
 	check.Selects = true
