@@ -76,7 +76,10 @@ func (m *Manager) askGate(ctx context.Context, f *follower, j *Judged, verdict *
 	} else if err != nil {
 		return err
 	}
-	excused := !gated || j.Link.Overruled() || accepted && r != nil && len(r.Files)+len(r.Matured)+len(r.Tables) == 0
+	excused := !gated || j.Link.Overruled() || accepted && r != nil && len(r.Files)+len(r.Matured) == 0
+	if excused && r != nil && r.Tables != "" && !j.Link.TablesReleased { // whoever has released a day has not seen tonight's tables
+		r, excused = &chain.Rejection{Tables: r.Tables}, false
+	}
 	if j.Present = f.arrivals.all; !excused || j.Present == nil {
 		if j.Present, err = m.Storage.Arrivals(ctx, f.job.Spec.Data); err != nil {
 			return err

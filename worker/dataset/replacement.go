@@ -122,7 +122,7 @@ func (r Replacement) compare(kind, name string, was, now tableVersion, columns [
 	}
 	fewer := min(was.rows, now.rows)
 	if !r.Selects && fell(fewer, was.rows, was.rows, gate.PresentDrop) {
-		fail(job.CheckMissing, "has %s, and the one in service has %s", counted(int64(now.rows), "row", "rows"), show.Grouped(was.rows))
+		fail(job.CheckMissing, "has shrunk from %s rows to %s", show.Grouped(was.rows), show.Grouped(now.rows))
 	}
 	before, after := sharedRows(was, now)
 	if fell(len(before), fewer, fewer, gate.KnownDrop) {

@@ -114,6 +114,8 @@ type Link struct {
 	// Tables is Table.Tables as of the start of its job. ByTables: a side table or the catalog is why it is aside.
 	Tables   string `json:"tables,omitempty"`
 	ByTables bool   `json:"by_tables,omitempty"`
+	// TablesReleased: its files were released while they waited for such a table, so the gate must not stop that either.
+	TablesReleased bool `json:"tables_released,omitempty"`
 	// Bytes is how much it has added to the model, if its files no longer tell that.
 	Bytes int64 `json:"bytes,omitempty"`
 	// Retook names the newest of the held-back periods that its job has tried together, as a lasting change.

@@ -40,6 +40,9 @@ func TestAnAcceptedTableBringsTheOtherDaysBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	c = c.Apply(released).takeWith(seen, "small")
+	if !c.Active().TablesReleased {
+		t.Error("the release does not cover the table")
+	}
 	if c = c.Apply(c.Done("hash", "place")).takeWith(seen, "small"); c.show() != "trained a; aside; trained b; training c" {
 		t.Error(c.show())
 	}

@@ -43,7 +43,7 @@ func (p *Plan) Take() []Link {
 		if again.Once {
 			part, next.Once, next.Failures = again.Files, true, again.Failures
 		}
-		next.Files, next.Since = part, again.Since
+		next.Files, next.Since, next.TablesReleased = part, again.Since, again.TablesReleased
 		rest := again.without(Names(part)...)
 		if len(rest.Files) == 0 {
 			rest.setAside(New, rest.Why)
@@ -78,6 +78,7 @@ func (p *Plan) Take() []Link {
 		}
 		if w.aside != nil {
 			taken[w.aside] = append(taken[w.aside], w.Name)
+			next.TablesReleased = next.TablesReleased || w.Decision.State == Released && w.aside.ByTables
 		}
 	}
 	if len(next.Files) == 0 {

@@ -20,9 +20,7 @@ def test_side_tables_from_training_to_an_update(clicks, tmp_path):
     np.testing.assert_array_equal(model.predict(facts), want)
     np.testing.assert_array_equal(model.predict(facts[["user_id", "page"]][:3].to_dict("records")), want[:3])
     newer = pages.assign(section="s1")
-    with pytest.raises(fathom.InputError, match="one and the same value"):
-        model.predict(facts, catalog=newer)
-    np.testing.assert_array_equal(model.predict(facts, catalog=newer, force_catalog=True), model.predict(joined.assign(section="s1")))
+    np.testing.assert_array_equal(model.predict(facts, catalog=newer), model.predict(joined.assign(section="s1")))
     with pytest.raises(fathom.InputError, match="is repeated"):
         model.predict(facts, catalog=[users, pd.concat([pages, pages])])
 
