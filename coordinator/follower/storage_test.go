@@ -12,6 +12,7 @@ import (
 // plainStorage is followertest.Storage, which the tests of this package cannot import.
 type plainStorage struct{ Storage }
 
+func (plainStorage) TableFiles(context.Context, job.Data) ([]chain.File, error) { return nil, nil }
 func (plainStorage) Span(context.Context, *job.Job, chain.File) (timespan.Span, error) {
 	return timespan.Span{}, nil
 }

@@ -47,6 +47,7 @@ func TestTraces(t *testing.T) {
 			"delete": w.remove,
 			"arrive": w.arrive,
 			"days":   w.days,
+			"export": w.export,
 			// A table.
 			"history": w.history,
 			"write":   w.write,
@@ -160,6 +161,11 @@ func (w *tracedWorld) arrive(names []string) {
 		}
 	}
 	slices.SortFunc(w.files, func(a, b chain.File) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// export is "export sound" or "export shrunk": the side table is written anew.
+func (w *tracedWorld) export(args []string) {
+	w.sideTable = chain.File{Name: "users.csv", Size: w.sideTable.Size + 1, Version: args[0], Whole: true}
 }
 
 // grow is "grow FILE SECONDS": a file on a disk is written for so long. It ends with "idle?".

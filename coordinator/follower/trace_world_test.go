@@ -46,6 +46,7 @@ type tracedWorld struct {
 
 	// The storage. held has the files that the gate rejects, and away makes the model store fail.
 	files         []chain.File
+	sideTable     chain.File
 	models        map[string]*tracedModel
 	held          map[string]bool
 	matured       []chain.File // of earlier jobs, which fail in the next verdict
@@ -262,6 +263,10 @@ func (w *tracedWorld) Arrivals(context.Context, job.Data) ([]chain.File, error) 
 	return slices.Clone(w.files), nil
 }
 
+func (w *tracedWorld) TableFiles(context.Context, job.Data) ([]chain.File, error) {
+	return []chain.File{w.sideTable}, nil
+}
+
 func (w *tracedWorld) Last(context.Context, string) (last uint64, err error) {
 	for name := range w.models {
 		last = max(last, uint64(w.number(name)))
@@ -323,7 +328,10 @@ func (w *tracedWorld) Judge(_ context.Context, s *proto.JobStatus, _ string) (*c
 		}
 	}
 	w.judgeDays(j, r)
-	if len(r.Files)+len(r.Matured) == 0 {
+	if w.sideTable.Version == "shrunk" {
+		r.Tables = "the side table users.csv has shrunk"
+	}
+	if len(r.Files)+len(r.Matured)+len(r.Tables) == 0 {
 		w.say("gate: %s passes", s.GetJob())
 		return nil, nil
 	}

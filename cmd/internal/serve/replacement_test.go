@@ -34,14 +34,15 @@ func scoreOfAnItem(s *Server) string {
 	return answer
 }
 
-func withSideTable(t *testing.T, file string) *Server {
+func withSideTable(t *testing.T) *Server {
+	file := filepath.Join(t.TempDir(), "trained.csv")
 	writeItems(t, file, 100, 1)
 	return clicks(t, "spec.data.side_tables=[{files: ["+file+"], key: sku}]")
 }
 
 func TestABrokenTableLeavesTheOldRowsInService(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "items.csv")
-	for name, plain := range map[string]*Server{"catalog": clicks(t), "side table": withSideTable(t, file)} {
+	for name, plain := range map[string]*Server{"catalog": clicks(t), "side table": withSideTable(t)} {
 		writeItems(t, file, 100, 1)
 		s := serveItems(t, plain, file, false)
 		before := scoreOfAnItem(s)
@@ -66,7 +67,7 @@ func TestABrokenTableLeavesTheOldRowsInService(t *testing.T) {
 
 func TestAServerBeginsWithTheModelsOwnRowsInPlaceOfBrokenOnes(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "items.csv")
-	plain := withSideTable(t, file)
+	plain := withSideTable(t)
 	writeItems(t, file, 100, 100)
 	s := serveItems(t, plain, file, false)
 	if said := *s.models["clicks"].catalogError.Load(); scoreOfAnItem(s) != scoreOfAnItem(plain) || !strings.Contains(said, "another unit") {

@@ -16,7 +16,8 @@ import (
 // withdrawn. The fake adds the methods that list files and publish models. A method that neither has panics.
 type Storage struct{ follower.Storage }
 
-func (Storage) SetDispatcher(*remote.Dispatcher) {}
+func (Storage) SetDispatcher(*remote.Dispatcher)                           {}
+func (Storage) TableFiles(context.Context, job.Data) ([]chain.File, error) { return nil, nil }
 func (Storage) Span(context.Context, *job.Job, chain.File) (timespan.Span, error) {
 	return timespan.Span{}, nil
 }
