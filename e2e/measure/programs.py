@@ -55,7 +55,7 @@ def call(places: Places, work: Path, *args: str) -> str:
 def fathom(t: Trial) -> Result:
     d, began = t.data, sum(os.times()[2:4])
     task = f"--positive-label={d.positive}" if d.task == BINARY else f"--type={d.label}={'categorical' if d.task == CLASSES else 'numeric'}"
-    call(t.places, t.work, "init", *map(str, t.files.values()), f"--label={d.label}", task)
+    call(t.places, t.work, "init", *map(str, t.files.values()), f"--label={d.label}", task, *d.answer.split())
     settings = [f"spec.train.seed={t.seed}", *["spec.train.epochs=1"] * d.one_pass, *t.settings]
     call(t.places, t.work, "run", "job.yaml", "--workdir=run", "--page=off", *(f"--set={one}" for one in settings))
     seconds = sum(os.times()[2:4]) - began

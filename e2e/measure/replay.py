@@ -43,6 +43,8 @@ class Log:
     binary: bool = True
     # Columns of numbers that are ids, for LightGBM.
     ids: tuple[str, ...] = ()
+    # The flag that answers the question of the first night, if it has one.
+    answer: str = ""
 
     def periods(self, places: Places) -> dict[pd.Timestamp, pd.DataFrame]:
         table = self.records(places).sort_values("time", kind="stable")
@@ -97,7 +99,7 @@ LOGS = {
         Log("kuairand", _kuairand, "2022-04-25", "2022-04-27", "2022-05-08", ids=VIDEOS),
         Log("kuairand-hourly", _kuairand, "2022-05-03", "2022-05-05 23:00", "2022-05-06 23:00", hourly=True, ids=VIDEOS),
         Log("ratings", _ratings, "2013-10-01", "2014-01-31", "2014-02-28"),
-        Log("hotel", _hotel, "2016-03-01", "2016-04-30", "2016-05-28", ids=("agent", "company")),
+        Log("hotel", _hotel, "2016-03-01", "2016-04-30", "2016-05-28", ids=("agent", "company"), answer=ALL["hotel"].answer),
         Log("flights", _flights, "2013-01-01", "2013-01-20", "2013-03-17"),
     )
 }
@@ -142,7 +144,7 @@ class Replay:
         os.utime(file, (time.time() - 3600,) * 2)
 
     def follow(self, start: pd.Timestamp) -> None:
-        command = [self.sh.places.fathom, "run", "days/", "--follow", "--once", *SMALL.split()]
+        command = [self.sh.places.fathom, "run", "days/", "--follow", "--once", *SMALL.split(), *self.log.answer.split()]
         env = os.environ | {"FATHOM_RUNS": str(self.sh.work / "runs")}
         done = subprocess.run(command, cwd=self.sh.work, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         self.statuses.append(done.returncode)
@@ -161,7 +163,7 @@ class Replay:
         self.levels_of_trees.append(level_error(trees(self.log, learned, later), later))
         if compare and self.log.binary:
             workdir = f"fresh{len(self.gaps)}"
-            self.sh(f"fathom run days/ --workdir={workdir} {SMALL}")
+            self.sh(f"fathom run days/ --workdir={workdir} {SMALL} {self.log.answer}")
             fresh = self.predict(f"{workdir}/artifact", start, later)
             self.gaps.append(float(roc_auc_score(later["label"], p) - roc_auc_score(later["label"], fresh)))
 

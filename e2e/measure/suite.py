@@ -170,6 +170,8 @@ class DataSet:
     ids: str = ""
     # Columns that leak the label or number the records.
     drop: str = ""
+    # The flag that answers the question of fathom init, if it has one. It keeps the column, which the peers read too.
+    answer: str = ""
     suffix: str = "csv"
     # In a set that is split by time, the column with the time, and an id of which later records have new values.
     clock: str = ""
@@ -246,11 +248,26 @@ TUNING = [
     DataSet("amazon", table("amazon_access"), "ACTION", ids=".*"),
     DataSet("tastes", drawn(generated.tastes, 25_000, 5000, 20_000), ids=".*", floor=0.77),
     DataSet("adult", table("adult"), "income", positive=">50K"),
-    DataSet("capital-gain", in_thousands(table("adult"), "capital_gain"), "capital_gain", REGRESSION, drop="income", amount=True),
+    DataSet(
+        "capital-gain",
+        in_thousands(table("adult"), "capital_gain"),
+        "capital_gain",
+        REGRESSION,
+        drop="income",
+        answer="--type=capital_loss=numeric",
+        amount=True,
+    ),
     DataSet("bank", table("bank"), "y", positive="yes"),
     DataSet("flights", table("flights"), "dep_delayed_15min", positive="Y"),
     DataSet("movielens", files("movielens-small/{}.csv"), ids=".*Id"),
-    DataSet("hotel", table("hotel"), "is_canceled", ids="agent|company", drop="reservation_status reservation_status_date"),
+    DataSet(
+        "hotel",
+        table("hotel"),
+        "is_canceled",
+        ids="agent|company",
+        drop="reservation_status reservation_status_date",
+        answer="--type=required_car_parking_spaces=numeric",
+    ),
     DataSet("rare", drawn(generated.rare, 100_000, 40_000, 200_000), ids=".*", floor=0.735),
     DataSet(
         "kuairand",

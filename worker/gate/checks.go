@@ -33,6 +33,7 @@ var periodChecks = []periodCheck{
 	{name: job.CheckUnknown, run: byField(checks.jump, func(m *measured) map[string]string { return m.misfits })},
 	{name: job.CheckCardinality, run: byField(checks.cardinality, func(m *measured) map[string]float64 { return m.Cardinality })},
 	{name: job.CheckFileAUC, labels: true, damage: true, run: checks.quality},
+	{name: job.CheckLeak, labels: true, damage: true, run: checks.leaks},
 }
 
 func byField[V any](check func(checks, *measured, history, string), of func(*measured) map[string]V) func(checks, *measured, history) {
@@ -152,7 +153,7 @@ func (c checks) failures(m *measured, h history, selected selection) []report.Ga
 	return c.verdict.Failures
 }
 
-// damage returns those of the failures that no real change explains: labels that have vanished or are scrambled, and duplicates.
+// damage returns those of the failures that no real change explains: labels that have vanished, are scrambled or leak, and duplicates.
 func (c checks) damage(m *measured, h history, selected selection) []report.GateFailure {
 	c.LabelRateRatio = max(c.LabelRateRatio, lostRatio)
 	c.onlyDamage = true

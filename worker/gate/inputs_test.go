@@ -1,38 +1,17 @@
 package gate
 
 import (
-	"math/rand/v2"
 	"testing"
 
 	"github.com/fathom-train/fathom/proto/job"
+	"github.com/fathom-train/fathom/worker/leak"
 )
 
-func TestOnlyLabelsThatAreNotScrambledDependOnAField(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
-	score := func(values int, low, high float64) float64 {
-		groups, labels := make([]int, 3000), make([]float32, 3000)
-		for i := range groups {
-			groups[i] = int(float64(values) * r.Float64() * r.Float64())
-			labels[i] = indicator(r.Float64() < []float64{low, high}[groups[i]%2])
-		}
-		return dependence(groups, labels)
-	}
-	for _, values := range []int{2, 10, 300, 3000} {
-		for _, rate := range []float64{0, 0.003, 0.03, 0.5} {
-			for range 200 {
-				if z := score(values, rate, rate); z > sigmas {
-					t.Errorf("random labels at a rate of %v depend on %d values by %.1f standard errors", rate, values, z)
-				}
-			}
-		}
-		if z := score(values, 0.1, 0.5); z < sigmas {
-			t.Errorf("the labels depend on %d values by only %.1f standard errors", values, z)
-		}
-	}
-}
+// dependent is what a day has whose labels depend on its fields.
+var dependent = map[string]leak.Measured{"": {Dependent: true}}
 
 func TestAModelThatLacksItsInputsMayGuess(t *testing.T) {
-	sound := func(m *measured) { m.dependent = map[string]bool{"": true} }
+	sound := func(m *measured) { m.inputs = dependent }
 	for name, c := range map[string]struct {
 		period *measured
 		want   string

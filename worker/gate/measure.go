@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/leak"
 	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
@@ -29,8 +30,8 @@ type measured struct {
 	errors byTask
 	// leastCardinality is Cardinality if weights are counts of equal records. It is empty if all weights are equal.
 	leastCardinality map[string]float64
-	// dependent marks the tasks whose labels depend on some field, beyond chance. A job without tasks has the key "".
-	dependent map[string]bool
+	// inputs has what the inputs say about the labels of each task. A job without tasks has the key "".
+	inputs map[string]leak.Measured
 	// unprepared says that the model lacks inputs here which it had on all recent files.
 	unprepared bool
 	// fitted marks the fields whose numbers are binned or standardized.
@@ -147,9 +148,7 @@ func (e *examination) measure(ctx context.Context, of job.Data, p period, score 
 	if e.log.job == nil {
 		beside.Go(func() { m.setQuartiles(raw, d) })
 	}
-	if e.Accepts() {
-		beside.Go(func() { m.setDependent(raw, d) })
-	}
+	beside.Go(func() { m.setInputs(leak.InSample(raw, d, e.Job.TimeColumn())) })
 	withNewTables := sample
 	if sample, err = e.readFor(ctx, by, d, "test", sample); sample == nil {
 		e.note(unfit)

@@ -196,12 +196,12 @@ func (c checks) quality(m *measured, h history) {
 	excusable := c.onlyDamage || len(h.files) < recent
 	m.unprepared = recent > 0 && len(h.files) == 0
 	if len(m.Tasks) == 0 {
-		h.explained = excusable && m.dependent[""]
+		h.explained = excusable && m.inputs[""].Dependent
 		c.auc(m, h, "AUC")
 	}
 	for _, t := range m.Tasks {
 		c.task = t.Task
-		h.explained = excusable && m.dependent[t.Task]
+		h.explained = excusable && m.inputs[t.Task].Dependent
 		one, compared := only(t.Task, m.FileStats), false
 		for _, metric := range slices.Sorted(maps.Keys(t.Metrics)) {
 			files := 0.0

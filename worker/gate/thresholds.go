@@ -9,8 +9,6 @@ const (
 	window = 14
 	// sigmas is how many standard errors a difference must exceed.
 	sigmas = change.Sigmas
-	// dependentSigmas is lower, because small days need the power. Scrambled labels then seem to depend on a field about once in 200 times.
-	dependentSigmas = 2.5
 	// lostRatio is the factor by which a share of the labels changes if they are damaged.
 	lostRatio = 10
 	// leastAUCDrop is the least change that counts for a model that is only slightly better than guessing, and leastShareChange for rare classes.

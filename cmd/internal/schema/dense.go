@@ -106,12 +106,17 @@ func (d *Draft) writeDense(w *writer) {
 		if i == 0 {
 			w.line(2, "dense:  # vectors that go into the network without an embedding")
 		}
-		scaled := ""
-		if in.Transform != "" {
-			scaled = fmt.Sprintf(", transform: %s, mean: %s, deviation: %s", in.Transform, plainNumber(in.Mean), plainNumber(in.Deviation))
-		}
-		w.line(3, fmt.Sprintf("- {name: %s, size: %d%s}", quote(in.Name), in.Size, scaled))
+		w.line(3, "- {"+denseSettings(in)+"}")
 	}
+}
+
+// denseSettings are those of a dense input that are given.
+func denseSettings(in job.DenseInput) string {
+	all := fmt.Sprintf("name: %s, size: %d", quote(in.Name), in.Size)
+	if in.Transform != "" {
+		all += fmt.Sprintf(", transform: %s, mean: %s, deviation: %s", in.Transform, plainNumber(in.Mean), plainNumber(in.Deviation))
+	}
+	return all
 }
 
 // plainNumber writes a number with four digits, and without an exponent.

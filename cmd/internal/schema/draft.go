@@ -40,6 +40,8 @@ type Options struct {
 	LabelDelay *float64
 	// listed has the columns that a short job reads as features.
 	listed []string
+	// added has the columns that Examine is asked about.
+	added []string
 }
 
 // Tables are looks at the files of the splits. Valid and Test are nil if those have none.
@@ -48,8 +50,9 @@ type Tables struct{ Train, Valid, Test *preview.Table }
 // Draft is a proposed job.
 type Draft struct {
 	data    job.Data
-	root    string // of the data, as the job has it
-	label   *label // the first of labels
+	root    string    // of the data, as the job has it
+	label   *label    // the first of labels
+	columns []*column // of the training files
 	labels  []*label
 	fields  []field
 	taken   map[string]bool  // the names of columns and fields
@@ -63,8 +66,9 @@ type Draft struct {
 	questions []question
 	// outcome is the label of an event log, or nil.
 	outcome *outcome
-	// follows is Options.Follows.
+	// follows and added are those of Options.
 	follows bool
+	added   []string
 	// listwise says that the loss gets such a term.
 	listwise bool
 	// unpaired says that the model gets no factorization machine.
@@ -103,7 +107,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 		return o.Types[column] != "" || column == o.Label || slices.Contains(o.MoreLabels, column)
 	})
 	columns := columnsOf(t, o.Data.Format)
-	d := &Draft{data: o.Data, taken: map[string]bool{}, follows: o.Follows}
+	d := &Draft{columns: columns, data: o.Data, taken: map[string]bool{}, follows: o.Follows, added: o.added}
 	if d.data.Header != nil && !*d.data.Header {
 		d.data.Width = job.WidthOf(t.Columns)
 	}

@@ -3,60 +3,107 @@ package schema
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/fathom-train/fathom/worker/leak"
 )
 
-const (
-	// often is how many records show that something is no accident.
-	often = 20
-	// The search for leaks uses up to probedMax records, and pairs of up to pairedMax columns.
-	probedMax, pairedMax = 8000, 40
-	// A leak leaves less than these shares of a label's variation unexplained. Honest columns explain much of a number. The
-	// time of a later event shows only roughly against another column, such as the week that was booked.
-	classLeak, numberLeak, timeLeak = 0.1, 0.01, 0.3
-)
+// often is how many records show that something is no accident.
+const often = 20
 
 // findLeaks finds the columns that give a label away. It marks those that merely restate the label, to be left out. The
-// others could be honest features that are very strong, so they get a suspicion, which askOfLeaks puts to the user.
+// others could be honest features, so they get a suspicion, which askOfLeaks puts to the user.
 func (d *Draft) findLeaks(columns []*column, types map[string]string) {
+	suspects := slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
+		kind := types[c.name]
+		dropped := kind == typeDrop || kind == "" && c.isIndex()
+		return d.isLabel(c) || d.hasRole(c) && kind == "" || dropped && !c.isTime() // a dropped time may still order the holdout
+	})
+	searched, keys := forSearch(suspects), forSearch(d.keysAmong(columns))
+	own := func(c *leak.Column) *column { return suspects[slices.Index(searched, c)] }
 	for _, l := range d.labels {
-		outcome := l.outcomes()
-		p := newProbe(l, outcome)
-		suspects := slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
-			kind := types[c.name]
-			dropped := kind == typeDrop || kind == "" && c.isIndex()
-			return d.isLabel(c) || d.hasRole(c) && kind == "" || dropped && !c.isTime() // a dropped time may still order the holdout
-		})
-		clues, marks, restating := make([]clue, len(suspects)), make([]int, len(suspects)), make([]bool, len(suspects))
-		each(len(suspects), func(i int) {
-			c := suspects[i]
-			clues[i], marks[i] = p.clueOf(c), l.markedBy(c, outcome)
-			restating[i] = l.restatedBy(c, outcome) || marks[i] >= 0 && !l.regression() && !l.multiclass()
-		})
-		var rest []clue
-		for i, c := range suspects {
-			kind, one, marked, restates := types[c.name], clues[i], marks[i], restating[i]
-			switch c.restates = c.restates || restates; {
-			case restates && kind == "":
-			case kind == typeDrop:
-				rest = append(rest, one)
-			case restates || one.unexplained < p.limit:
-				c.suspect("predicts %q almost perfectly", l.name)
-			case marked >= 0:
-				c.suspect("tells exactly when %q is %.40q", l.name, l.distinct[marked])
-			case len(c.counts) > 1:
-				rest = append(rest, one)
+		for _, found := range leak.Search(l.forSearch(), searched, keys) {
+			c := own(found.Column)
+			if found.Partner == nil {
+				c.restates = c.restates || found.Restates
+				c.suspect("%s", found.Why)
+				continue
 			}
-		}
-		for _, pair := range p.pairs(rest) {
-			if pair.a.late = pair.a.time; types[pair.a.name] != typeDrop && types[pair.b.name] != typeDrop {
-				pair.a.suspect("and %q together explain %.0f%% of %q, far more than each alone", pair.b.name, math.Floor(100*(1-pair.unexplained)), l.name)
+			partner := own(found.Partner)
+			c.late = found.Column.Kind == leak.Time
+			if slices.Contains(d.added, partner.name) && !slices.Contains(d.added, c.name) { // the job has done well without it
+				c, partner = partner, c
+			}
+			if types[c.name] != typeDrop && types[partner.name] != typeDrop {
+				c.suspect("and %q %s", partner.name, found.Why)
 			}
 		}
 	}
+}
+
+// keysMax bounds the ids that are tried as the keys of totals, besides those of side tables.
+const keysMax = 8
+
+// keysAmong returns the columns by which totals may have been joined: the keys of the side tables, and the ids with the most
+// values that recur, because the records may have been joined beforehand.
+func (d *Draft) keysAmong(columns []*column) []*column {
+	ids := slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
+		return len(c.counts) <= manyValues || 10*len(c.counts) > 9*c.present || c.numeric() && c.hint() != idHint || c.isTime()
+	})
+	slices.SortStableFunc(ids, func(a, b *column) int { return len(b.counts) - len(a.counts) })
+	ids = ids[:min(len(ids), keysMax)]
+	for _, t := range d.data.SideTables {
+		if key := columnNamed(columns, t.JoinedOn()); key != nil && !slices.Contains(ids, key) {
+			ids = append(ids, key)
+		}
+	}
+	return ids
+}
+
+// forSearch describes some columns to package leak.
+func forSearch(columns []*column) []*leak.Column {
+	all := make([]*leak.Column, len(columns))
+	each(len(columns), func(i int) {
+		c := columns[i]
+		one := &leak.Column{Name: c.name, Coded: leak.Coded{Codes: c.codes, Values: len(c.distinct)}, Texts: c.distinct, Joined: c.joined}
+		switch {
+		case c.time || c.isTime():
+			one.Kind = leak.Time
+		case c.hint() == idHint && len(c.counts) > 2:
+			one.Kind = leak.ID
+		case c.numeric():
+			one.Kind = leak.Number
+		}
+		if c.numeric() || one.Kind == leak.Time || c.isTimeOfDay() {
+			one.Amount = func(code int32) float64 { return c.amount(c.distinct[code]) }
+		}
+		all[i] = one
+	})
+	return all
+}
+
+// forSearch describes what the label's task tells apart to package leak.
+func (l *label) forSearch() *leak.Label {
+	outcomes := leak.Coded{Codes: slices.Clone(l.codes), Values: len(l.distinct)}
+	var numbers []float64
+	texts := l.distinct
+	switch positive := l.test(); {
+	case l.regression():
+		for _, t := range l.distinct {
+			numbers = append(numbers, number(t))
+		}
+	case !l.multiclass():
+		outcomes = leak.Coded{Codes: mapped(l.column, nil, func(t string) int32 { return int32(indicator(positive(t))) }), Values: 2}
+		texts = []string{"negative", "positive"}
+	}
+	for r, t := range l.texts {
+		if t == "" {
+			outcomes.Codes[r] = -1
+		}
+	}
+	return leak.NewLabel(l.name, outcomes, texts, numbers)
 }
 
 // suspect notes why a column may be a leak. The first reason stays.
@@ -98,12 +145,14 @@ func (d *Draft) findOutcomes(s *sample) {
 	}
 }
 
+// leakQuestion takes a suspicion and the answer for a leak. The other answer follows it.
+const leakQuestion = "%s. If it gets its value only after a record is scored, it is a leak: %s. If it has that value by then"
+
 // askOfLeaks asks about the suspected columns that the model would read.
 func (d *Draft) askOfLeaks(columns []*column, types map[string]string) {
 	ask := func(c *column, kind string) {
 		if c.suspicion != "" && types[c.name] == "" {
-			const leak = "%s. If it is known only after the outcome, it is a leak: %s. If it is known when a record is scored"
-			d.askAboutFeature(c.name, kind, leak, c.suspicion, typeFlag(c.name, typeDrop))
+			d.askAboutFeature(c.name, kind, leakQuestion, c.suspicion, typeFlag(c.name, typeDrop))
 		}
 	}
 	for _, f := range d.fields {
@@ -124,72 +173,4 @@ func (d *Draft) askOfLeaks(columns []*column, types map[string]string) {
 			ask(c, typeNumeric)
 		}
 	}
-}
-
-// outcomes codes what a task tells apart. A record without a label has -1.
-func (l *label) outcomes() coded {
-	all, positive := coded{slices.Clone(l.codes), len(l.distinct)}, l.test()
-	if !l.regression() && !l.multiclass() {
-		all = coded{mapped(l.column, nil, func(t string) int32 { return int32(indicator(positive(t))) }), 2}
-	}
-	for r, t := range l.texts {
-		if t == "" {
-			all.codes[r] = -1
-		}
-	}
-	return all
-}
-
-// exact reports whether a rule is wrong in hardly any records, even compared with the rarer of the two sides that it tells apart.
-func (l *label) exact(wrong, side int) bool {
-	rarer := min(side, l.present-side)
-	return rarer >= often && 1000*wrong < l.present && often*wrong < rarer
-}
-
-// restatedBy reports whether a column has frequent categories, with one label each. Of classes it must have no more than the label.
-func (l *label) restatedBy(c *column, outcome coded) bool {
-	values := len(c.distinct)
-	if l.regression() || l.present < often*len(c.counts) || l.multiclass() && values > len(l.distinct) ||
-		!l.multiclass() && c.numeric() && values > fewValues && c.hint() != idHint {
-		return false
-	}
-	counts, sizes := make([]int, values*outcome.values), make([]int, outcome.values)
-	for r, y := range outcome.codes {
-		if y >= 0 {
-			counts[int(c.codes[r])*outcome.values+int(y)]++
-			sizes[y]++
-		}
-	}
-	wrong := l.present
-	for of := range slices.Chunk(counts, outcome.values) {
-		wrong -= slices.Max(of)
-	}
-	return l.exact(wrong, slices.Max(sizes)) && values < l.present-slices.Max(sizes)
-}
-
-// markedBy returns an outcome that records have exactly when a column is blank, or exactly when it is not; otherwise -1.
-// Blank is a missing value or the most frequent one, such as an amount of 0.
-func (l *label) markedBy(c *column, outcome coded) int {
-	sizes := c.sizes()
-	for _, blank := range []int{slices.Index(c.distinct, ""), slices.Index(sizes, slices.Max(sizes))} {
-		if blank < 0 || sizes[blank] < often {
-			continue
-		}
-		counts, blanks := make([]struct{ all, blank int }, outcome.values), 0
-		for r, y := range outcome.codes {
-			if y < 0 {
-				continue
-			}
-			if counts[y].all++; int(c.codes[r]) == blank {
-				counts[y].blank++
-				blanks++
-			}
-		}
-		for y, n := range counts {
-			if wrong := n.all + blanks - 2*n.blank; l.exact(min(wrong, l.present-wrong), n.all) {
-				return y
-			}
-		}
-	}
-	return -1
 }

@@ -259,7 +259,8 @@ func (s *sample) jagged(f field, bins coded) bool {
 	for i, bin := range bins.codes {
 		places[bin] = numbers.numbers[numbers.codes[i]]
 	}
-	order := slices.DeleteFunc(ascending(places), func(bin int) bool { return math.IsNaN(places[bin]) })
+	order := slices.DeleteFunc(upTo(len(places)), func(bin int) bool { return math.IsNaN(places[bin]) })
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(places[a], places[b]) })
 	return slices.ContainsFunc(s.targets, func(t *target) bool {
 		all := slices.DeleteFunc(pick(t.tallies(bins), order), func(a tally) bool { return a.n < frequentLevel })
 		var chiSquare, free float64

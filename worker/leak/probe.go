@@ -1,11 +1,20 @@
-package schema
+package leak
 
 import (
 	"cmp"
 	"math"
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/radix"
+	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/worker/internal/numbering"
+)
+
+const (
+	// A probe has up to probedMax records, and tries the pairs of up to pairedMax columns.
+	probedMax, pairedMax = 8000, 40
+	// A leak leaves less than these shares of a label's variation unexplained. Honest columns explain much of a number. The
+	// time of a later event shows only roughly against another column, such as the week that was booked.
+	classLeak, numberLeak, timeLeak = 0.1, 0.01, 0.3
 )
 
 // probe measures how much of a label's variation something leaves unexplained: how much the labels of records differ that
@@ -20,22 +29,25 @@ type probe struct {
 }
 
 // newProbe draws the records. It takes fewer of frequent classes, so that a rare one is not missed.
-func newProbe(l *label, outcome coded) *probe {
+func newProbe(l *Label) *probe {
 	p := &probe{number: l.regression(), limit: classLeak}
-	taken := make([]int, outcome.values)
-	for _, r := range shuffled(len(l.texts), 0) {
-		if y := outcome.codes[r]; y >= 0 && len(p.rows) < probedMax && taken[y] < probedMax/2 {
+	taken := make([]int, l.Values)
+	for _, r := range shuffled(len(l.Codes), 0) {
+		if y := l.Codes[r]; y >= 0 && len(p.rows) < probedMax && taken[y] < probedMax/2 {
 			p.rows = append(p.rows, r)
 			taken[y]++
 		}
 	}
 	p.rows = pick(p.rows, shuffled(len(p.rows), 1))
-	for _, r := range p.rows {
-		p.y = append(p.y, float64(outcome.codes[r]))
+	for _, y := range pick(l.Codes, p.rows) {
+		if p.number {
+			p.y = append(p.y, l.numbers[y])
+		} else {
+			p.y = append(p.y, float64(y))
+		}
 	}
 	if p.number {
-		labels := mapped(l.column, p.rows, number)
-		p.y, p.limit = ranks(labels, ascending(labels)), numberLeak
+		p.y, p.limit = ranks(p.y, ascending(p.y)), numberLeak
 	}
 	for i := 1; i < len(p.y); i++ {
 		p.chance += p.distance(i-1, i) / float64(len(p.y)-1)
@@ -43,34 +55,12 @@ func newProbe(l *label, outcome coded) *probe {
 	return p
 }
 
-// ascending returns the places of some numbers in their order. Missing ones come first, and equal ones as they stand.
-func ascending(numbers []float64) []int {
-	entries := make([]radix.Entry, len(numbers))
-	for i, v := range numbers {
-		entries[i].Place = int32(i)
-		if !math.IsNaN(v) {
-			entries[i].Key = radix.Of64(v)
-		}
-	}
-	radix.Sort(entries)
-	order := make([]int, len(numbers))
-	for i, e := range entries {
-		order[i] = int(e.Place)
-	}
-	return order
-}
-
-// ranks returns for each number the share of the different ones that are smaller. order is the result of ascending.
-func ranks(numbers []float64, order []int) []float64 {
-	all, smaller := make([]float64, len(numbers)), 0.0
-	for i, at := range order {
-		if i > 0 && cmp.Compare(numbers[order[i-1]], numbers[at]) != 0 {
-			smaller++
-		}
-		all[at] = smaller
-	}
+// shuffled returns the numbers below n in an order that depends only on the seed.
+func shuffled(n int, seed uint64) []int {
+	all := numbering.UpTo(n)
 	for i := range all {
-		all[i] /= smaller + 1
+		k := random.Below(random.Word(0, seed), uint64(i), uint64(i+1))
+		all[i], all[k] = all[k], all[i]
 	}
 	return all
 }
@@ -90,13 +80,13 @@ func (p *probe) share(sum float64, pairs int) float64 {
 }
 
 // byValue takes records of the same value for neighbors, if they follow each other in some order. All values that occur once count as the same.
-func (p *probe) byValue(c coded, order []int) float64 {
-	sizes, after := c.sizes(), make([]int, c.values+1)
+func (p *probe) byValue(c Coded, order []int) float64 {
+	sizes, after := c.sizes(), make([]int, c.Values+1)
 	sum, pairs := 0.0, 0
 	for _, i := range order {
-		v := c.codes[i]
+		v := c.Codes[i]
 		if sizes[v] == 1 {
-			v = int32(c.values)
+			v = int32(c.Values)
 		}
 		if after[v] > 0 {
 			sum, pairs = sum+p.distance(after[v]-1, i), pairs+1
@@ -130,30 +120,32 @@ func (p *probe) byOrder(value func(i int) float64) float64 {
 
 // clue is a column in the records of a probe.
 type clue struct {
-	*column
-	time        bool
-	cells       coded     // its categories, or bins
+	*Column
+	cells       Coded     // its categories, or bins
 	amounts     []float64 // nil unless it has numbers or times
 	order       []int     // the records, ascending by amount
 	words       []string
 	unexplained float64
 }
 
-func (p *probe) clueOf(c *column) clue {
+func (p *probe) clueOf(c *Column) clue {
 	const bins = 128
-	one := clue{column: c, time: c.time || c.isTime(), words: pick(c.texts, p.rows), cells: c.at(p.rows), order: upTo(len(p.rows))}
+	one := clue{Column: c, order: numbering.UpTo(len(p.rows))}
+	one.cells = codedBy(new(numbering.Keys), len(p.rows), func(i int) uint64 { return uint64(c.Codes[p.rows[i]]) })
+	for _, r := range p.rows {
+		one.words = append(one.words, c.Texts[c.Codes[r]])
+	}
 	one.unexplained = p.byValue(one.cells, one.order)
-	if c.numeric() || one.time || c.isTimeOfDay() {
-		one.amounts = mapped(c, p.rows, c.amount)
+	if c.Amount != nil {
+		one.amounts = c.amounts(p.rows)
 		one.order = ascending(one.amounts)
 		one.unexplained = min(one.unexplained, p.byOrder(func(i int) float64 { return one.amounts[i] }))
 	}
-	if one.amounts != nil && one.cells.values > bins {
-		cells := make([]int32, len(one.amounts))
+	if one.amounts != nil && one.cells.Values > bins {
+		one.cells.Values = bins
 		for i, rank := range ranks(one.amounts, one.order) {
-			cells[i] = int32(rank * bins)
+			one.cells.Codes[i] = int32(rank * bins)
 		}
-		one.cells = recoded(cells, bins)
 	}
 	return one
 }
@@ -167,18 +159,18 @@ type pair struct {
 // pairs returns those that explain nearly all of the label, and far more than each member does. Each column is in at most one.
 func (p *probe) pairs(clues []clue) (found []pair) {
 	slices.SortStableFunc(clues, func(a, b clue) int { // times first, then those that say most alone
-		return cmp.Or(cmp.Compare(indicator(b.time), indicator(a.time)), cmp.Compare(a.unexplained, b.unexplained))
+		return cmp.Or(cmp.Compare(indicator(b.Kind == Time), indicator(a.Kind == Time)), cmp.Compare(a.unexplained, b.unexplained))
 	})
 	clues = clues[:min(len(clues), pairedMax)]
 	withLater := make([][]pair, len(clues))
 	each(len(clues), func(i int) {
-		a := clues[i]
+		a, keys := clues[i], new(numbering.Keys)
 		for _, b := range clues[i+1:] {
-			both, limit := pair{a, b, p.together(a, b)}, p.limit
-			if b.time && b.mostlyAfter(a) {
+			both, limit := pair{a, b, p.together(a, b, keys)}, p.limit
+			if b.Kind == Time && b.mostlyAfter(a) {
 				both.a, both.b = b, a
 			}
-			if both.a.time && !p.number {
+			if both.a.Kind == Time && !p.number {
 				limit = timeLeak
 			}
 			if both.unexplained < min(limit, a.unexplained/2.5, b.unexplained/2.5) {
@@ -188,10 +180,10 @@ func (p *probe) pairs(clues []clue) (found []pair) {
 	})
 	found = slices.Concat(withLater...)
 	slices.SortStableFunc(found, func(a, b pair) int { return cmp.Compare(a.unexplained, b.unexplained) })
-	named := map[*column]bool{}
+	named := map[*Column]bool{}
 	return slices.DeleteFunc(found, func(x pair) bool {
-		known := named[x.a.column] || named[x.b.column]
-		named[x.a.column], named[x.b.column] = true, true
+		known := named[x.a.Column] || named[x.b.Column]
+		named[x.a.Column], named[x.b.Column] = true, true
 		return known
 	})
 }
@@ -204,11 +196,12 @@ func (c clue) mostlyAfter(other clue) bool {
 	return votes > 0
 }
 
-// together tries each column within the values of the other, the arithmetic of numbers, and whether texts are equal.
-func (p *probe) together(a, b clue) float64 {
+// together tries each column within the values of the other, the arithmetic of numbers, and whether texts are equal. It overwrites keys.
+func (p *probe) together(a, b clue, keys *numbering.Keys) float64 {
 	least, x, y := min(p.byValue(a.cells, b.order), p.byValue(b.cells, a.order)), a.amounts, b.amounts
 	if x == nil || y == nil {
-		return min(least, p.byValue(a.cells.with(b.cells), a.order), p.byOrder(func(i int) float64 { return indicator(a.words[i] == b.words[i]) }))
+		both := codedBy(keys, len(p.rows), func(i int) uint64 { return uint64(int(a.cells.Codes[i])*b.cells.Values + int(b.cells.Codes[i])) })
+		return min(least, p.byValue(both, a.order), p.byOrder(func(i int) float64 { return indicator(a.words[i] == b.words[i]) }))
 	}
 	return min(least, p.byOrder(func(i int) float64 { return x[i] - y[i] }), p.byOrder(func(i int) float64 { return x[i] + y[i] }),
 		p.byOrder(func(i int) float64 { return x[i] * y[i] }), p.byOrder(func(i int) float64 { return x[i] / y[i] }))
