@@ -130,6 +130,9 @@ func prepareFollowing(ctx context.Context, a *app.App, path string, sets []strin
 		if err := tellEdited(a, f, stored.Path, "was edited, so it is the job in place of the one for "+text.Line(path)+"; delete it to undo that"); err != nil {
 			return nil, nil, err
 		}
+		if whole, err = admitEdited(a, stored, whole, f); err != nil {
+			return nil, nil, err
+		}
 	}
 	what, j, err := storeFollowed(a, stored, chosen, whole, f.serve != "", f)
 	if err != nil {
@@ -159,7 +162,19 @@ func resumeFollowing(a *app.App, dir string, f *runFlags) (*proto.FollowJob, *jo
 		return nil, nil, err
 	}
 	f.job.Publish, f.job.Keep = stored.Publish, stored.Keep
+	if whole, err = admitEdited(a, stored, whole, f); err != nil {
+		return nil, nil, err
+	}
 	return storeFollowed(a, stored, stored.Path, whole, slices.Contains(j.Spec.Data.Train, filepath.Join(dir, servedEventsDir)), f)
+}
+
+// admitEdited examines the columns that the user has added to the job in the working directory.
+func admitEdited(a *app.App, stored *shortjob.Followed, w shortjob.Whole, f *runFlags) (shortjob.Whole, error) {
+	flags := f.job
+	flags.Follow = true // --resume has no --follow
+	w, err := a.Admit(stored.Path, w, &flags)
+	a.TellGuesses(w.Guesses)
+	return w, err
 }
 
 // storeFollowed returns the request for a job, and makes it that of the working directory. serves adds the server's events to it.

@@ -23,8 +23,25 @@ func (a *App) Source(path string, sets []string) (shortjob.Whole, error) {
 	return a.SourceFor(path, sets, &JobFlags{})
 }
 
-// SourceFor reads a job. Data and a short job are completed.
-func (a *App) SourceFor(path string, sets []string, f *JobFlags) (w shortjob.Whole, err error) {
+// SourceFor reads a job. Data and a short job are completed, and added columns are examined.
+func (a *App) SourceFor(path string, sets []string, f *JobFlags) (shortjob.Whole, error) {
+	w, err := a.wholeJob(path, sets, f)
+	if err != nil {
+		return w, err
+	}
+	return a.Admit(path, w, f)
+}
+
+// Admit examines the columns that a job adds. Only the commands that infer jobs here can reach the model that it continues.
+func (a *App) Admit(path string, w shortjob.Whole, f *JobFlags) (shortjob.Whole, error) {
+	earlier := shortjob.Earlier{From: f.Guess != nil}
+	if f.Guess != nil && f.Follow {
+		earlier.Store = f.Publish
+	}
+	return w.Admit(cmp.Or(a.Looking, a.Interrupts.Ctx), path, earlier)
+}
+
+func (a *App) wholeJob(path string, sets []string, f *JobFlags) (w shortjob.Whole, err error) {
 	var text []byte
 	if shortjob.NamesData(path) {
 		text, err = shortjob.ForData(path, f.MoreData...)
