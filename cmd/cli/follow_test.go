@@ -78,7 +78,7 @@ func TestCorrectionsNeedNoCluster(t *testing.T) {
 }
 
 func TestFlagsThatMeanNothingWithoutFollow(t *testing.T) {
-	for _, args := range []string{"run --resume --workdir run --new-only", "submit job.yaml --keep-models 3"} {
+	for _, args := range []string{"run --resume --workdir run --new-only", "submit job.yaml --new-only"} {
 		if code, _, errs := command(t, nil, strings.Fields(args)...); code != 64 || !strings.Contains(errs, "is for --follow") {
 			t.Errorf("%s: code %d, %s", args, code, errs)
 		}

@@ -93,6 +93,10 @@ type worldStorage struct {
 func (s worldStorage) Arrivals(context.Context, job.Data) ([]chain.File, error) {
 	return slices.Clone(s.world.files), nil
 }
+func (worldStorage) TakeNumber(_ context.Context, _ string, least uint64) (uint64, error) {
+	return least, nil
+}
+
 func (worldStorage) Last(context.Context, string) (uint64, error)                  { return 0, nil }
 func (worldStorage) Publish(context.Context, string, string, string, []byte) error { return nil }
 func (worldStorage) Remove(context.Context, string, string) error                  { return nil }

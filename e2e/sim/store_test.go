@@ -394,7 +394,7 @@ func TestOverlappingPublishers(t *testing.T) {
 		publisher := publish.New(0, false)
 		publish := func(s *proto.JobStatus) bool {
 			for range 100 {
-				if _, err := publisher.PublishJob(ctx, v.models, s, checkpointOf(s)); err == nil || errors.As(err, new(follower.HeldBack)) {
+				if _, err := publisher.PublishJob(ctx, v.models, s, checkpointOf(s), follower.PublishOptions{}); err == nil || errors.As(err, new(follower.HeldBack)) {
 					return err == nil
 				} else if !errors.Is(err, syscall.EIO) {
 					v.must(err)
