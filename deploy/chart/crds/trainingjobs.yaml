@@ -1732,7 +1732,14 @@ spec:
                   skip:
                     description: 'Checks to turn off: any of `records`, `label_rate`,
                       `duplicates`, `missing`, `unknown`, `cardinality`, `file_auc`,
-                      `model_auc`, `model_log_loss`, `times` and `lists`.'
+                      `leak`, `model_auc`, `model_log_loss`, `times` and `lists`.'
+                    items:
+                      type: string
+                    type: array
+                  trusted_columns:
+                    description: Columns that may be added to the job although they
+                      look like leaks, because they have their values when a record
+                      is scored.
                     items:
                       type: string
                     type: array
