@@ -38,8 +38,17 @@ func (w Whole) Admit(ctx context.Context, path string, earlier Earlier) (Whole, 
 	if err != nil {
 		return w, err
 	}
-	d, was := j.Spec.Data, earlier.dataOf(ctx, j)
-	if format := job.FormatNamed(d.Format); !format.Columns || format.Sparse() || d.Events != nil || d.Retrieval() != nil || was == nil && !changes {
+	was := earlier.dataOf(ctx, j)
+	if was == nil && !changes {
+		return w, nil
+	}
+	return w.admit(ctx, j, given, was)
+}
+
+// admit is Admit for the resolved job, and the data of the model that it continues, which may be nil.
+func (w Whole) admit(ctx context.Context, j *job.Job, given job.Given, was *job.Data) (Whole, error) {
+	d := j.Spec.Data
+	if format := job.FormatNamed(d.Format); !format.Columns || format.Sparse() || d.Events != nil || d.Retrieval() != nil {
 		return w, nil
 	}
 	known, err := w.knownColumns(was)

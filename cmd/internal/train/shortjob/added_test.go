@@ -74,6 +74,24 @@ func TestAnAddedColumnGetsATypeOrAQuestion(t *testing.T) {
 	}
 }
 
+func TestAnUpdateAddsWhatItsEarlierModelLacks(t *testing.T) {
+	path := writeShopLog(t)
+	edited := Whole{Text: []byte(strings.Replace(shopJob, "{name: shop}", "{name: shop}, {name: seconds, type: numeric}", 1)), Sets: []string{"data.fields.price={}"}}
+	j, given, err := job.ParseGiven(path, edited.Text, edited.Sets)
+	if err != nil {
+		t.Fatal(err)
+	}
+	was := &job.Data{Fields: []job.Field{{Name: "shop"}, {Name: "price", Type: "categorical"}}}
+	if _, err := edited.admit(t.Context(), j, given, was); !strings.Contains(fmt.Sprint(err), `"seconds" predicts`) {
+		t.Errorf("with a leak in the edited job, the error is %v", err)
+	}
+	was.Fields = append(was.Fields, job.Field{Name: "seconds", Type: "numeric"})
+	w, err := edited.admit(t.Context(), j, given, was)
+	if err != nil || fmt.Sprint(w.Sets) != "[spec.data.fields.price={name: price, type: categorical}]" {
+		t.Errorf("with the fields of the earlier model, the sets are %q (error: %v)", w.Sets, err)
+	}
+}
+
 func TestAJobWhoseFilesAreElsewhereNeedsTheTypeOfAnAddedField(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "job.yaml")
 	w, err := Whole{Text: []byte(shopJob), Sets: []string{"data.fields.price={type: numeric}"}}.Admit(t.Context(), path, Earlier{})
