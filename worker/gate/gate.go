@@ -91,6 +91,8 @@ type examination struct {
 	// history has the recent files, including those of this job that have passed.
 	history history
 	recent  recentValues
+	// days are the periods of this job that checkFiles has measured.
+	days []*measured
 	// learned are the recent files from before this job.
 	learned   []report.FileStats
 	inventory dataset.Inventory

@@ -196,6 +196,7 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		}
 		all = append(all, m)
 	}
+	e.days = all
 	e.enter(all, true)
 	for _, m := range all {
 		if e.current == nil && !inOrder {

@@ -88,7 +88,7 @@ func (e *examination) measureReplacement(ctx context.Context) error {
 	})
 }
 
-// checkNewPeriods checks only the labels and the missing values of a replacement's new periods, because its job may have any number
+// checkNewPeriods checks only the labels, the missing values and the leaks of a replacement's new periods, because its job may have any number
 // of the earlier files again.
 func (e *examination) checkNewPeriods(ctx context.Context, before *record, r rival) error {
 	d := e.Job.Spec.Data
@@ -102,11 +102,12 @@ func (e *examination) checkNewPeriods(ctx context.Context, before *record, r riv
 	if len(reached.heldOut) == 0 {
 		reached.heldOut = before.Fit
 	}
-	for _, file := range e.verdict.Files {
+	for _, day := range e.days {
+		file := day.FileStats
 		if file.Records == 0 || slices.ContainsFunc(before.Files, func(f report.FileStats) bool { return sameRecords(f, file) }) {
 			continue
 		}
-		found := e.failures(&measured{FileStats: file}, r.recent, named(job.CheckLabelRate, job.CheckMissing))
+		found := e.failures(day, r.recent, named(job.CheckLabelRate, job.CheckMissing, job.CheckLeak))
 		if at := slices.IndexFunc(periods, func(p period) bool { return p.name == file.Name }); scores && at >= 0 {
 			m, err := e.measure(ctx, d, periods[at], true)
 			if err != nil {

@@ -14,7 +14,7 @@ import (
 
 const shopJob = `apiVersion: ` + job.APIVersion + `
 kind: ` + job.Kind + `
-metadata: {name: shop}
+metadata: {name: clicks}
 spec:
   data: {format: csv, train: [log.csv], label: clicked, holdout: {valid: 0.1}, fields: [{name: shop}]}
 `
