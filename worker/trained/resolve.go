@@ -44,11 +44,15 @@ type Resolved struct {
 // Resolve finds the model at a path or URL: an artifact, a model store, STORE/LABEL, or the working directory of a run,
 // a tuning or a follower. The error wraps artifact.ErrNone if nothing there tells of a model.
 func Resolve(ctx context.Context, location string) (Resolved, error) {
+	has := func(name string) bool { return readMarker(ctx, location, name) != nil }
 	r, none := resolveDirect(ctx, location)
+	// People keep a link named like a store's pointer to their latest working directory.
+	if _, name := checkpoint.Split(location, 1); name == artifact.NewestName && r.Pointer != nil && (has(JobFile) || has(TuningFile) || has(FollowedFile)) {
+		r, none = Resolved{}, fmt.Errorf("%s: %w", location, artifact.ErrNone)
+	}
 	if !errors.Is(none, artifact.ErrNone) {
 		return r, none
 	}
-	has := func(name string) bool { return readMarker(ctx, location, name) != nil }
 	folders, follows := []string{EnsembleDir, ModelDir}, has(FollowedFile)
 	if follows {
 		folders = []string{StoreDir}

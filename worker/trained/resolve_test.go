@@ -1,6 +1,7 @@
 package trained_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -66,5 +67,15 @@ spec: {defaults: none, data: {format: csv, train: [a.csv], fields: [{name: user}
 		if err := m.Close(); err != nil || m.Name != "tiny" {
 			t.Errorf("%+v: it opens %q: %v", c, m.Name, err)
 		}
+	}
+}
+
+func TestALinkToAWorkingDirectoryIsNoPointerOfAStore(t *testing.T) {
+	run, link := t.TempDir(), filepath.Join(t.TempDir(), artifact.NewestName)
+	if err := errors.Join(os.WriteFile(filepath.Join(run, trained.JobFile), []byte("{}"), 0o600), os.Symlink(run, link)); err != nil {
+		t.Fatal(err)
+	}
+	if r, err := trained.Resolve(t.Context(), link); r.Pointer != nil || r.Home != link {
+		t.Errorf("it stands for %+v, %v", r, err)
 	}
 }
