@@ -3,6 +3,8 @@
 package e2e
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
+	"github.com/fathom-train/fathom/worker/report"
 	"github.com/fathom-train/fathom/worker/scoring"
 )
 
@@ -168,5 +171,50 @@ func TestAnUpdateTakesANewerTableAmongItsData(t *testing.T) {
 	want, _ := cli(t, 0, "predict", "--model", tuesday, "--data", writeFile(t, "whole.csv", "user,item,city,brand,price\nu1,77,c1,b2,1.5\n"))
 	if got, said := cli(t, 0, "predict", "--model", tuesday, "--data", writeFile(t, "ids.csv", "user,item\nu1,77\n")); got != want {
 		t.Errorf("the new item gets %s, want %s\n%s", got, want, said)
+	}
+}
+
+func TestTheGateScoresTheCurrentModelWithItsOwnTablesAndWithTheNewOnes(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	w := warehouse{t, t.TempDir()}
+	// An item's brand is its last digit, moved by shift, and the low brands get the clicks.
+	table := func(items, shift int) {
+		text := "item,brand\n"
+		for item := range items {
+			text += fmt.Sprintf("i%d,b%d\n", item, (item+shift*(item/10))%10)
+		}
+		w.write("items.csv", text)
+	}
+	update := func(status int, day, firstItem uint64, flags ...string) (dir, said string) {
+		text := "label,item\n"
+		for r := range uint64(3000) {
+			item := firstItem + random.Below(day, 2*r, 500)
+			text += fmt.Sprintf("%d,i%d\n", min(1, random.Below(day, 2*r+1, 11)/(1+item%10)), item)
+		}
+		file := w.write(fmt.Sprintf("day%d.csv", day), text)
+		job := w.write("job.yaml", `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: shop}, spec: {model: {name: lr}, train: {epochs: 2, batch_size: 32},
+data: {format: csv, train: [`+file+`], holdout: {test: 0.2}, fields: [{name: brand}], side_tables: [{files: items.csv, key: item}]}}}`)
+		dir = t.TempDir()
+		_, said = cli(t, status, append([]string{"run", job, "--workdir", dir, "--page", "off"}, flags...)...)
+		return dir, said
+	}
+	table(500, 0)
+	first, _ := update(0, 1, 0)
+
+	table(500, 1)
+	if _, said := update(65, 2, 0, "--from", first); !strings.Contains(said, "items.csv may have its values in the wrong rows") || strings.Contains(said, "day2.csv: ") {
+		t.Errorf("a shuffled table gives: %s", said)
+	}
+
+	table(1000, 0)
+	next, _ := update(0, 3, 500, "--from", first) // all of its items are new
+	var result report.Result
+	text, err := os.ReadFile(filepath.Join(next, report.ResultFile))
+	if err := errors.Join(err, json.Unmarshal(text, &result)); err != nil {
+		t.Fatal(err)
+	}
+	if day := result.Gate.Files[0]; day.Scores.AUC > 0.55 || result.Gate.Models.CurrentAUC > 0.55 || *day.AUC < 0.7 {
+		t.Errorf("the served AUC is %v, on held-out records %v, and the day is judged by %v", day.Scores.AUC, result.Gate.Models.CurrentAUC, *day.AUC)
 	}
 }

@@ -52,14 +52,11 @@ func (f *followed) firstCatalog(ctx context.Context, v *version) error {
 		return f.loadCatalog(ctx, v, last.files)
 	}
 	files, _ := f.catalogFiles(ctx) // reading them reports what is wrong
-	if err := f.loadCatalog(ctx, v, files); !f.replaces || !looksBroken(err) {
+	if err := f.loadCatalog(ctx, v, files); !f.replaces || bucket.Passing(err, false) {
 		return err
 	}
 	return nil
 }
-
-// looksBroken reports whether files could be read, but have failed their comparison with the rows in service.
-func looksBroken(err error) bool { return errors.As(err, new(dataset.TableFaults)) }
 
 // loadCatalog gives a version the items of some files, which were listed before.
 func (f *followed) loadCatalog(ctx context.Context, v *version, files []discovery.Arrived) error {

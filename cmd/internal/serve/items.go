@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -70,7 +71,7 @@ func (s *Server) replaceSideTables(ctx context.Context) error {
 		files, _ := f.catalogFiles(ctx) // reading them reports what is wrong
 		for _, v := range f.standing.Load().all() {
 			others, err := v.model.ReplaceSideTables(ctx, f.catalog)
-			if looksBroken(err) { // a restart in a bad night must not end the service
+			if errors.As(err, new(dataset.TableFaults)) { // a restart in a bad night must not end the service
 				f.noteCatalog(err)
 			} else if err != nil {
 				return err
