@@ -31,7 +31,10 @@ func (c checks) leaks(m *measured, h history) {
 		}
 		explained := m.inputs[c.task].Explained
 		for _, field := range slices.Sorted(maps.Keys(explained)) {
-			_, most, ok := h.extremes(func(f report.FileStats) (v float64, ok bool) { v, ok = f.Explained[c.task][field]; return })
+			_, most, ok := h.extremes(func(f report.FileStats) (float64, bool) {
+				share, ok := f.Explained[c.task][field]
+				return share, ok
+			})
 			if was := most.Explained[c.task][field]; ok && explained[field].FarAbove(was) {
 				c.fail(report.GateFailure{Check: job.CheckLeak, File: m.Name, Field: field},
 					"%s explains %s of its labels, and at most %s on recent days, so it may be a leak: check that it is not computed after the outcome",

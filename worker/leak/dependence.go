@@ -74,7 +74,7 @@ const (
 func (e Explained) FarAbove(share float64) bool {
 	fisher := func(share float64) float64 {
 		r := math.Sqrt(min(share, 1-doubtRecords/e.size))
-		return kernel.Ln((1+r)/(1-r)) / 2
+		return float64(kernel.Ln((1+r)/(1-r)) / 2)
 	}
 	return e.size > 0 && fisher(e.Share)-fisher(share) > max(leastRise, riseSigmas/math.Sqrt(e.size))
 }
