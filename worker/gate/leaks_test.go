@@ -13,7 +13,8 @@ import (
 
 // flagged gives a day a field whose value is a function of an honest flag and of the label.
 func flagged(seed uint64, value func(seen, clicked bool) bool) func(*measured) {
-	r, b := rand.New(rand.NewPCG(seed, 0)), &dataset.Batch{N: 2500, Fields: 2, Offsets: []int32{0}}
+	r := rand.New(rand.NewPCG(seed, 0))
+	b := &dataset.Batch{N: 2500, Fields: 2, Offsets: []int32{0}}
 	for i := range b.N {
 		seen := r.Float32() < 0.3
 		clicked := r.Float32() < 0.1+0.03*indicator(seen)

@@ -92,8 +92,14 @@ func TestALastingChangeIsAcceptedAndNoBrokenDay(t *testing.T) {
 	twice := func(m *measured) { m.Duplicates = 0.5 }
 	usual := func(*measured) {}
 	halfAndFew := func(m *measured) { m.LabelRate, m.Records = 0.15, 1500 }
-	otherCauses := func(m *measured) { m.AUC, m.inputs = new(0.5), dependent }
-	inverted := func(m *measured) { m.AUC, m.inputs = new(0.2), dependent }
+	otherCauses := func(m *measured) {
+		m.AUC = new(0.5)
+		m.inputs = dependent
+	}
+	inverted := func(m *measured) {
+		m.AUC = new(0.2)
+		m.inputs = dependent
+	}
 	for name, c := range map[string]struct {
 		days []func(*measured)
 		held string

@@ -71,7 +71,8 @@ func (c *Column) amounts(records []int) []float64 {
 		if first := &after[c.Codes[r]]; *first > 0 {
 			all[i] = all[*first-1]
 		} else {
-			all[i], *first = c.Amount(c.Codes[r]), int32(i+1)
+			all[i] = c.Amount(c.Codes[r])
+			*first = int32(i + 1)
 		}
 	}
 	return all
@@ -151,7 +152,8 @@ func ascending(numbers []float64) []int {
 
 // ranks returns for each number the share of the different ones that are smaller. order is the result of ascending.
 func ranks(numbers []float64, order []int) []float64 {
-	all, smaller := make([]float64, len(numbers)), 0.0
+	all := make([]float64, len(numbers))
+	smaller := 0.0
 	for i, at := range order {
 		if i > 0 && cmp.Compare(numbers[order[i-1]], numbers[at]) != 0 {
 			smaller++

@@ -87,7 +87,8 @@ func (l *Label) dependence(groups Coded) float64 {
 		classes += float64(max(0, y))
 	}
 	var all tally
-	tallies, mean := make([]tally, groups.Values), classes/float64(l.present)
+	tallies := make([]tally, groups.Values)
+	mean := classes / float64(l.present)
 	for r, y := range l.classes.Codes {
 		if y >= 0 {
 			one := tally{1, indicator(float64(y) > mean)}

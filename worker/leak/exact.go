@@ -94,7 +94,8 @@ func (l *Label) decidedBy(c *Column) string {
 // states returns the values that may say what has happened to a record: all of a few, or else the blank ones. A date is no state, and
 // neither is the most frequent of many ids.
 func (c *Column) states() (values []int) {
-	sizes, missing := c.sizes(), c.missing()
+	sizes := c.sizes()
+	missing := c.missing()
 	if missing >= 0 {
 		values = append(values, missing)
 	}

@@ -66,7 +66,8 @@ func (l *Label) weigh(weights []float64, hashes []uint64) {
 	for r, v := range equal.Codes {
 		sums[v] += weights[r]
 	}
-	l.weights, l.alike = weights, make([]float64, len(weights))
+	l.weights = weights
+	l.alike = make([]float64, len(weights))
 	for r, v := range equal.Codes {
 		l.alike[r] = sums[v]
 	}

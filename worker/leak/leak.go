@@ -74,7 +74,8 @@ func (l *Label) givenAwayBy(c clue, limit float64) Finding {
 func (l *Label) partlyGivenAwayBy(clues []clue, keys []*Column) (found []Finding) {
 	byKey := make([]keyed, len(keys))
 	each(len(keys), func(k int) { byKey[k] = l.keyedBy(keys[k]) })
-	dominant, why := l.dominantJoined(clues), make([]string, len(clues))
+	dominant := l.dominantJoined(clues)
+	why := make([]string, len(clues))
 	each(len(clues), func(i int) {
 		c := clues[i].Column
 		why[i] = cmp.Or(l.countedIn(c, byKey), l.decidedBy(c), dominant[i])

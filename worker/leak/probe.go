@@ -47,7 +47,8 @@ func newProbe(l *Label) *probe {
 		}
 	}
 	if p.number {
-		p.y, p.limit = ranks(p.y, ascending(p.y)), numberLeak
+		p.y = ranks(p.y, ascending(p.y))
+		p.limit = numberLeak
 	}
 	for i := 1; i < len(p.y); i++ {
 		p.chance += p.distance(i-1, i) / float64(len(p.y)-1)
@@ -81,7 +82,8 @@ func (p *probe) share(sum float64, pairs int) float64 {
 
 // byValue takes records of the same value for neighbors, if they follow each other in some order. All values that occur once count as the same.
 func (p *probe) byValue(c Coded, order []int) float64 {
-	sizes, after := c.sizes(), make([]int, c.Values+1)
+	sizes := c.sizes()
+	after := make([]int, c.Values+1)
 	sum, pairs := 0.0, 0
 	for _, i := range order {
 		v := c.Codes[i]
@@ -164,9 +166,11 @@ func (p *probe) pairs(clues []clue) (found []pair) {
 	clues = clues[:min(len(clues), pairedMax)]
 	withLater := make([][]pair, len(clues))
 	each(len(clues), func(i int) {
-		a, keys := clues[i], new(numbering.Keys)
+		a := clues[i]
+		keys := new(numbering.Keys)
 		for _, b := range clues[i+1:] {
-			both, limit := pair{a, b, p.together(a, b, keys)}, p.limit
+			both := pair{a, b, p.together(a, b, keys)}
+			limit := p.limit
 			if b.Kind == Time && b.mostlyAfter(a) {
 				both.a, both.b = b, a
 			}

@@ -32,7 +32,8 @@ const (
 
 // InSample measures a raw sample of some data, by task. A job without tasks has the task "". Of several values in a record, the first counts.
 func InSample(raw []*dataset.Batch, d job.Data, timeColumn string) map[string]Measured {
-	labels, inputs := labelsIn(raw, d), inputsOf(d)
+	labels := labelsIn(raw, d)
+	inputs := inputsOf(d)
 	bound := math.Sqrt(dependentSigmas*dependentSigmas + float64(2*kernel.Ln(float64(len(inputs)))))
 	type result struct {
 		explained Explained
@@ -115,7 +116,8 @@ func inputsOf(d job.Data) (all []input) {
 	for place, f := range slices.DeleteFunc(d.ResolvedFields(), job.Field.Crossed) {
 		in := input{name: f.Name, column: cmp.Or(f.Column, f.Name), part: f.Part != ""}
 		key := func(b *dataset.Batch, r int) shard.Key { return b.Values(r, place)[0] }
-		if missing := shard.NewHasher(f.KeyName()).Missing(); f.Type == "numeric" {
+		if f.Type == "numeric" {
+			missing := shard.NewHasher(f.KeyName()).Missing()
 			in.number = func(b *dataset.Batch, r int) float64 {
 				if key(b, r) == missing {
 					return math.NaN()

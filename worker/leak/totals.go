@@ -49,7 +49,9 @@ type keyed struct {
 
 func (l *Label) keyedBy(key *Column) keyed {
 	k := keyed{key: key, first: slices.Repeat([]int{-1}, key.Values)}
-	tallies, hit, missing := make([]tally, key.Values), int32(largest(l.classes.sizes())), key.missing()
+	tallies := make([]tally, key.Values)
+	hit := int32(largest(l.classes.sizes()))
+	missing := key.missing()
 	for r, v := range key.Codes {
 		if y := l.classes.Codes[r]; y >= 0 && int(v) != missing {
 			if k.first[v] < 0 {
@@ -105,7 +107,8 @@ func (k keyed) explainsChance(c *Column) bool {
 		tally
 		groups [groupsMax]tally
 	}
-	groups, strata := c.groups(k.rare), make([]stratum, tally{records: k.all.records}.stratum()+1)
+	groups := c.groups(k.rare)
+	strata := make([]stratum, tally{records: k.all.records}.stratum()+1)
 	for i, t := range k.tallies {
 		strata[t.stratum()].add(t)
 		strata[t.stratum()].groups[groups.Codes[i]].add(t)
@@ -113,9 +116,11 @@ func (k keyed) explainsChance(c *Column) bool {
 	var explained, covariance, expectedNoise, noise float64
 	for i, t := range k.tallies {
 		// The rate is predicted from the other keys of the group, so that the fit itself explains no chance.
-		usual, group := strata[t.stratum()].rate(), strata[t.stratum()].groups[groups.Codes[i]]
+		usual := strata[t.stratum()].rate()
+		group := strata[t.stratum()].groups[groups.Codes[i]]
 		rate := (group.hits - t.hits + float64(priorRecords*usual)) / (group.records - t.records + priorRecords)
-		term, variance := t.products(rate)/(t.records-1), float64(usual*(1-usual))
+		term := t.products(rate) / (t.records - 1)
+		variance := float64(usual * (1 - usual))
 		explained += t.squares(usual) - t.squares(rate)
 		covariance += term
 		noise += float64(term * term)

@@ -61,7 +61,9 @@ func optionsFor(j *job.Job) Options {
 	d := j.Spec.Data
 	o := optionsOf(d)
 	o.Data.Root, o.Data.Rules, o.Data.Valid, o.Data.Test = d.Root, d.Rules, nil, nil
-	o.Types, o.Columns, o.LabelDelay = map[string]string{}, map[string]string{}, cmp.Or(o.LabelDelay, new(0.0))
+	o.Types = map[string]string{}
+	o.Columns = map[string]string{}
+	o.LabelDelay = cmp.Or(o.LabelDelay, new(0.0))
 	if clock := j.TimeColumn(); clock != "" {
 		o.Columns["time"] = clock
 	}

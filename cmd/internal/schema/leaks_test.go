@@ -94,7 +94,8 @@ func TestTotalsThatIncludeTheLabelsAreAskedAbout(t *testing.T) {
 
 func TestTodaysStateInASideTableIsAskedAbout(t *testing.T) {
 	t.Parallel()
-	r, upgraded := rand.New(rand.NewPCG(1, 2)), make([]bool, 2000)
+	r := rand.New(rand.NewPCG(1, 2))
+	upgraded := make([]bool, 2000)
 	offers := rowsOf("user_id,site,page,converted", len(upgraded), func(i int) string {
 		upgraded[i] = r.IntN(4) == 0
 		return fmt.Sprintf("u%d,s%d,p%d,%v", i, r.IntN(9), r.IntN(9), flag(upgraded[i]))

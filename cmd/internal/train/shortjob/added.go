@@ -58,7 +58,8 @@ func (w Whole) admit(ctx context.Context, j *job.Job, given job.Given, was *job.
 	if was != nil { // a field keeps its type from night to night
 		w.Sets = withInferred(w.Sets, func(column string) []string { return schema.SetsOf(*was, column) })
 	}
-	added, open := without(columnsOf(d), known), openFields(w.Sets)
+	added := without(columnsOf(d), known)
+	open := openFields(w.Sets)
 	if len(added)+len(open) == 0 {
 		return w, nil
 	}

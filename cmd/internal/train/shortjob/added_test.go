@@ -21,14 +21,17 @@ spec:
 
 // writeShopLog writes the records of shopJob, and returns where the job would lie. The column late exists only in the last third.
 func writeShopLog(t *testing.T) (path string) {
-	r, log := rand.New(rand.NewPCG(1, 2)), new(strings.Builder)
+	r := rand.New(rand.NewPCG(1, 2))
+	log := new(strings.Builder)
 	fmt.Fprintln(log, "shop,price,city,seconds,late,token,clicked")
 	for i := range 3000 {
-		price, clicked := 100*r.Float64(), 0
+		price := 100 * r.Float64()
+		clicked := 0
 		if 200*r.Float64() > 100+price {
 			clicked = 1
 		}
-		seconds, late := fmt.Sprintf("%.3f", r.Float64()+2*float64(clicked)), ""
+		seconds := fmt.Sprintf("%.3f", r.Float64()+2*float64(clicked))
+		late := ""
 		if i >= 2000 {
 			late = seconds
 		}
