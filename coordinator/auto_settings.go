@@ -20,6 +20,11 @@ func (r *run) open() bool {
 	return len(r.job.Spec.Auto) > 0 || d.VectorsOpen() || d.NeedsFit() || d.Holdout.AwaitsBound() || d.LabelDelay.Open() || r.job.AwaitsTimes() || r.awaitsSizes()
 }
 
+// leftOutLearned reports whether the workers have left out the earlier model's records, which the job does not say yet.
+func leftOutLearned(j *job.Job, data *proto.DataReport) bool {
+	return j.Spec.Data.LabelDelay == nil && len(data.GetDelayWindow()) > 0
+}
+
 // settled is the submitted job with what it left open worked out for the training
 // split, the vectors that were found and the cluster, and the job of its first stage.
 func (l *leader) settled(r *run, train *proto.SplitInfo, data *proto.DataReport, now time.Time) (full, stage *job.Job, err error) {
@@ -35,6 +40,8 @@ func (l *leader) settled(r *run, train *proto.SplitInfo, data *proto.DataReport,
 			return nil, nil, fmt.Errorf("the workers have not applied spec.data.label_delay: %w", err)
 		}
 		full.Spec.Data = full.Spec.Data.WithDelayWindow(window)
+	} else if leftOutLearned(full, data) {
+		full.Spec.Data.LabelDelay = full.AfterLearned()
 	}
 	full = full.WithTimes(data.GetOldestUnix(), data.GetNewestUnix())
 	var found []job.FoundVectors

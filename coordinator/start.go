@@ -165,7 +165,7 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 		return nil
 	}
 	stage, full := r.job, (*job.Job)(nil)
-	if r.open() || !slices.Equal(seenSplits(agreed), r.job.Spec.Data.Seen) {
+	if r.open() || !slices.Equal(seenSplits(agreed), r.job.Spec.Data.Seen) || leftOutLearned(r.job, agreed) {
 		var err error
 		if full, stage, err = l.settled(r, train, agreed, now); err != nil {
 			r.fail(true, "%v", err)

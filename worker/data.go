@@ -33,6 +33,8 @@ type openData struct {
 	events *events.Folder
 	// difference says how the files differed from the job's snapshot when they were opened.
 	difference string
+	// leftOut counts the records that withoutLearned has left out.
+	leftOut int64
 }
 
 // dataOf returns a job's data where this machine has them.
@@ -58,6 +60,15 @@ func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, err
 	if d, err = dataset.WithHoldoutBound(ctx, d); err != nil {
 		return nil, err
 	}
+	o, err := a.openRecords(ctx, id, j, d)
+	if err != nil {
+		return nil, err
+	}
+	return a.withoutLearned(ctx, id, j, o)
+}
+
+// openRecords makes the first pass over data whose bounds are known.
+func (a *Agent) openRecords(ctx context.Context, id string, j *job.Job, d job.Data) (_ *openData, err error) {
 	var pass *dataset.Pass
 	var set *dataset.Set
 	var folder *events.Folder
@@ -94,10 +105,13 @@ func (o *openData) describeTimes(ctx context.Context, r *proto.DataReport, j *jo
 	if j.Spec.Data.Holdout.AwaitsBound() {
 		r.ValidFrom = d.Holdout.ValidFrom
 	}
-	if delay := d.LabelDelay; delay.Waits() {
-		if r.DelayWindow, err = json.Marshal(delay.Window); err != nil {
+	if d.LabelDelay != nil {
+		if r.DelayWindow, err = json.Marshal(d.LabelDelay.Window); err != nil {
 			return err
 		}
+	}
+	o.describeLeftOut(r)
+	if delay := d.LabelDelay; delay.Waits() {
 		r.Notices = append(r.Notices, &proto.Notice{Text: fmt.Sprintf("records from %s on wait for late labels: keep their files, with the labels up to date, for the next update",
 			time.Unix(delay.Window.Until, 0).UTC().Format(time.DateTime))})
 		if prompt := delay.Window.Prompt; len(prompt) > 0 {

@@ -107,20 +107,23 @@ func (s *assignment) describeFingerprints(ctx context.Context, r *proto.DataRepo
 	if err != nil {
 		return err
 	}
-	r.Marks = s.data.LearnedBy(j)
+	ofTraining, ofFinal, err := s.data.reaches(ctx, j)
+	if err != nil {
+		return err
+	}
+	r.Marks = s.data.LearnedBy(j, ofTraining, ofFinal)
 	for _, info := range r.Splits[1:] {
 		r.Marks = slices.Concat(r.Marks, m.Found[info.Split], m.Own[info.Split])
 		if info.Seen = len(m.Found[info.Split]) > 0; info.Seen {
 			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
 				"the earlier model has trained on records of the %s split in its final stage, so this job does not score it: hold out newer records", info.Split)})
-		} else if info.Split == "valid" && s.data.ValidationIsLearned(j) {
-			info.Seen = true
-			r.Notices = slices.DeleteFunc(r.Notices, func(n *proto.Notice) bool { return n.GetSplit() == "valid" }) // they are about its score
-			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split,
-				Text: "this job or an earlier one trains on records of the validation files, so they are not scored: hold out newer records"})
-		} else if share := s.data.LearnedShare(info.Split, j.Spec.Data.Learned); share > 0 {
+		} else if info.Seen = s.data.SplitIsLearned(j, info.Split); info.Seen {
+			if err := s.data.CheckLearned(j, info.Split); err != nil {
+				return err
+			}
+			r.Notices = slices.DeleteFunc(r.Notices, func(n *proto.Notice) bool { return n.GetSplit() == info.Split }) // they are about its score
 			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
-				"the earlier model has trained on about %.0f%% of the records of the %s split, so its scores are too good: hold out newer records", 100*share, info.Split)})
+				"this job or an earlier one trains on records of the %s split, so they are not scored: hold out newer records", info.Split)})
 		}
 	}
 	describeUndrawn(r, j.Spec.Data.Holdout)

@@ -204,6 +204,9 @@ func (j *Job) Like(of *Job) *Job {
 	}
 	if delay := of.Spec.Data.LabelDelay; delay != nil {
 		s.Spec.Data = s.Spec.Data.WithDelayWindow(delay.Window)
+		if !delay.Waits() { // it leaves out learned records
+			setDefault(&s.Spec.Data.LabelDelay, delay)
+		}
 	}
 	s.vectorsLike(of, true)
 	s.Spec.Data.keepTransforms(&of.Spec.Data)

@@ -155,7 +155,7 @@ var delayRules = map[string]rule{
 	"spec.data.label_delay.window.prompt_from":  means("The Unix time up to which earlier jobs have trained these tasks.").in(0, 1<<40),
 	"spec.data.label_delay.window.prompt_until": means("The Unix time up to which this job trains them.").in(0, 1<<40),
 	"spec.data.label_delay.window.repeating":    means("The new files that repeat records on which these tasks have trained."),
-	"spec.data.label_delay.window":              means("The records that this job takes. fathom fills it in. A follower also uses it, with 0 days, for a file that repeats earlier days."),
+	"spec.data.label_delay.window":              means("The records that this job takes. fathom fills it in. An update also uses it, with 0 days, for files that repeat learned records."),
 	"spec.data.label_delay.window.of":           means("The hash of the model that this update continues."),
 	"spec.data.label_delay.window.from":         means("The Unix time up to which earlier jobs have trained.").in(0, 1<<40),
 	"spec.data.label_delay.window.until":        means("The Unix time from which on records wait.").in(0, 1<<40),

@@ -131,7 +131,9 @@ func (s *Set) checkSplit(name string, units []*unit, sources []source.Source) er
 				msg += "; set valid_from and test_from within the times of these files, or for a warm start add --set data.holdout.updates=0.1"
 			}
 		}
-		if s.schema.Delayed != nil {
+		if s.schema.Delayed != nil && !s.settings.LabelDelay.Waits() {
+			msg += "; the earlier model has learned the records before " + time.Unix(s.schema.Window.From, 0).UTC().Format(time.DateTime) + ", so they are left out: give the update newer ones"
+		} else if s.schema.Delayed != nil {
 			msg += "; " + job.NoneMatured + " from " + time.Unix(s.schema.Window.Until, 0).UTC().Format(time.DateTime) + " on, and those that an earlier model has learned"
 		}
 		if g := s.schema.Identity.Group; g != nil {

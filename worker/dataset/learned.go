@@ -1,13 +1,11 @@
 package dataset
 
 import (
-	"encoding/base64"
 	"encoding/binary"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/proto/text/show"
@@ -30,6 +28,9 @@ type recordSample struct {
 	Outcomes map[shard.Key]uint8
 	// Twins is the share of the records that equal another one by nature, in 255ths. So often a fresh record matches by chance.
 	Twins uint8
+	// Of and Reach are as in job.Sample.
+	Of    string
+	Reach job.Reach
 }
 
 // A stored record takes recordBytes, of which two bits are for its outcome.
@@ -72,6 +73,7 @@ func unionOf(samples []recordSample) recordSample {
 	for _, r := range samples {
 		all.Level = max(all.Level, r.Level)
 		all.Twins = max(all.Twins, r.Twins)
+		all.Reach = all.Reach.Later(r.Reach)
 		maps.Copy(all.Outcomes, r.Outcomes)
 	}
 	return all.within(learnedMax)
@@ -83,18 +85,17 @@ func (r recordSample) text(kind string) string {
 	for _, k := range slices.Sorted(maps.Keys(r.Outcomes)) {
 		b = binary.LittleEndian.AppendUint64(b, uint64(k)|uint64(r.Outcomes[k])<<identityBits)[:len(b)+recordBytes]
 	}
-	return kind + ":" + base64.RawURLEncoding.EncodeToString(b)
+	return job.Sample{Of: kind, Reach: r.Reach, Records: b}.String()
 }
 
 // samplesIn returns those among the entries of job.Data.Learned.
 func samplesIn(learned []string) (all []recordSample) {
-	for _, entry := range learned {
-		_, text, _ := strings.Cut(entry, ":")
-		b, err := base64.RawURLEncoding.DecodeString(text)
-		if err != nil || len(b)%recordBytes != 2 || b[0] > identityBits {
-			continue // it is a fingerprint
+	for _, s := range job.Samples(learned) {
+		b := s.Records
+		if len(b)%recordBytes != 2 || b[0] > identityBits {
+			continue // a user has edited it
 		}
-		r := recordSample{Level: int(b[0]), Twins: b[1], Outcomes: map[shard.Key]uint8{}}
+		r := recordSample{Level: int(b[0]), Twins: b[1], Of: s.Of, Reach: s.Reach, Outcomes: map[shard.Key]uint8{}}
 		for stored := range slices.Chunk(b[2:], recordBytes) {
 			word := binary.LittleEndian.Uint64(append(stored, 0, 0))
 			r.Outcomes[shard.Key(word&(1<<identityBits-1))] = uint8(word >> identityBits)
@@ -105,31 +106,29 @@ func samplesIn(learned []string) (all []recordSample) {
 }
 
 // LearnedBy returns the samples for job.Data.Learned: one of all that earlier models have learned, one of the training split,
-// and one of the final stage.
-func (s *Set) LearnedBy(j *job.Job) (entries []string) {
+// and one of the final stage. The last two get the given reaches.
+func (s *Set) LearnedBy(j *job.Job, ofTraining, ofFinal job.Reach) (entries []string) {
 	var final []recordSample
 	for _, split := range j.FinalSplits() {
 		final = append(final, s.sampleOf(split))
 	}
-	add := func(kind string, samples ...recordSample) {
+	add := func(kind string, reach job.Reach, samples ...recordSample) {
 		if all := unionOf(samples); len(all.Outcomes) > 0 {
+			all.Reach = reach
 			entries = append(entries, all.text(kind))
 		}
 	}
-	add("earlier", samplesIn(j.Spec.Data.Learned)...)
-	add("train", s.sampleOf("train"))
-	add("final", final...)
+	add("earlier", j.LearnedReach(), samplesIn(j.Spec.Data.Learned)...)
+	add("train", ofTraining, s.sampleOf("train"))
+	add("final", ofFinal, final...)
 	return entries
 }
 
 // FewLearned returns what a small model keeps of job.Data.Learned.
 func FewLearned(learned []string) (entries []string) {
-	samples := len(samplesIn(learned))
-	for i, entry := range learned {
-		kind, _, _ := strings.Cut(entry, ":")
-		for _, r := range samplesIn(learned[i : i+1]) {
-			entries = append(entries, r.within(fewLearnedMax/samples).text(kind))
-		}
+	samples := samplesIn(learned)
+	for _, r := range samples {
+		entries = append(entries, r.within(fewLearnedMax/len(samples)).text(r.Of))
 	}
 	return entries
 }
@@ -141,6 +140,11 @@ func (s *Set) LearnedShare(split string, learned []string) (share float64) {
 		share += own.shareIn(r)
 	}
 	return min(1, share)
+}
+
+// AllLearned reports whether the samples show no training record that is new to the earlier models.
+func (s *Set) AllLearned(learned []string) bool {
+	return s.sampleOf("train").shareIn(unionOf(samplesIn(learned))) == 1
 }
 
 // shareIn is LearnedShare for two samples.

@@ -46,14 +46,26 @@ func (s *Set) CheckOverlap(j *job.Job) error {
 	return nil
 }
 
-// learnedMost is the share of the validation records from which an earlier model's sample of its records is too clear to be chance.
-const learnedMost = 0.5
+// learnedMin is the share of learned records from which a split's score says too little about new ones.
+const learnedMin = 0.05
 
-// ValidationIsLearned reports whether a job trains on records of its validation files, or an earlier model has trained on most of them.
-func (s *Set) ValidationIsLearned(j *job.Job) bool {
-	if s.schema.HeldOut("valid") {
-		return false
+// SplitIsLearned reports whether the model will have trained on records of a validation or test split: in this job, or in an earlier one.
+func (s *Set) SplitIsLearned(j *job.Job, split string) bool {
+	trains := slices.ContainsFunc(s.overlaps(), func(o overlap) bool { return o.Earlier == "train" && o.Later == split })
+	if delay := s.settings.LabelDelay; s.schema.HeldOut(split) && delay != nil && delay.Window.From > 0 {
+		return false // its records are later than the learned ones, so they match by chance, or have labels that were late
 	}
-	trains := slices.ContainsFunc(s.overlaps(), func(o overlap) bool { return o.Earlier == "train" && o.Later == "valid" })
-	return trains || s.LearnedShare("valid", j.Spec.Data.Learned) >= learnedMost
+	return trains || s.LearnedShare(split, j.Spec.Data.Learned) >= learnedMin
+}
+
+// CheckLearned refuses training files that mix learned and new records, if the job holds out some of both. Neither the job nor
+// the publishing gate could then tell what the new records have done to the model.
+func (s *Set) CheckLearned(j *job.Job, split string) error {
+	learned := j.Spec.Data.Learned
+	if !s.schema.HeldOut(split) || s.AllLearned(learned) {
+		return nil
+	}
+	return &InputError{Msg: fmt.Sprintf("the earlier model has trained on about %s of the records that this update holds out for its %s split, "+
+		"and no time column tells the learned records from the new ones: give the update only the new records, or train from scratch without --from",
+		show.Percent(s.LearnedShare(split, learned)), split)}
 }

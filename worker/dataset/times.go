@@ -3,6 +3,7 @@ package dataset
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -98,6 +99,30 @@ func (v Inventory) TimeSpan(ctx context.Context, d job.Data, column string) (old
 		}
 	}
 	return 0, 0, &InputError{Msg: fmt.Sprintf("column %q has neither dates nor Unix times between 1990 and 2100", column)}
+}
+
+// Reach returns that of the records that a job takes from some files. It is zero if the column has no times.
+func (v Inventory) Reach(ctx context.Context, d job.Data, column string, files []string) (job.Reach, error) {
+	d.Train = files
+	_, newest, err := v.TimeSpan(ctx, d, column)
+	if errors.As(err, new(*InputError)) { // a clock may also be a counter, and an update may lack the column
+		return job.Reach{}, nil
+	}
+	r := job.Reach{Column: column, Until: newest + 1}
+	if d.LabelDelay != nil {
+		r.Until = min(r.Until, d.LabelDelay.Window.Until)
+	}
+	return r, err
+}
+
+// HeldOutFrom returns the Unix time at which a holdout by a column begins. Without such a holdout, it is later than all records.
+func HeldOutFrom(d job.Data, column string) int64 {
+	if h := d.Holdout; h != nil && h.Column == column {
+		if at, ok := encode.RecordTime([]byte(cmp.Or(h.ValidFrom, h.TestFrom)), d.DateOrder); ok {
+			return at
+		}
+	}
+	return math.MaxInt64
 }
 
 // withoutOutliers returns the range of the times within Tukey's fences, so that devices with a wrong clock do not widen it.
