@@ -102,7 +102,7 @@ func (j *Job) InFinalStage(step uint64, records int64, positives float64) *Job {
 	}
 	s.Spec.From = &From{Schedule: ScheduleRestart, ZeroRows: s.Spec.Data.Retrieval() == nil, Records: j.recordsAt(step)}
 	if from := j.Spec.From; from != nil {
-		s.Spec.From.Absent = from.Absent
+		s.Spec.From.Absent, s.Spec.From.Encodings = from.Absent, from.Encodings
 	}
 	s.Spec.Model.FixedBatchNorm = s.Spec.Model.HasStatistics()
 	t.Epochs, t.Monitor.PerEpoch = t.FinalStage.Epochs, 1

@@ -42,6 +42,9 @@ type From struct {
 	// Absent names the fields whose columns have no value in the training records: see RestingFields. It is filled in once
 	// the data are read. The pointer keeps From comparable.
 	Absent *[]string `json:"absent,omitempty"`
+	// Encodings names the target encodings whose weights stay as they are: see keptEncodings. Filled in like the hash. The pointer
+	// keeps From comparable.
+	Encodings *[]string `json:"encodings,omitempty"`
 	// Records is there if the rows settle: see Train.SettledRateFactor. Filled in like the hash.
 	Records *EarlierRecords `json:"records,omitempty"`
 	// Schedule says where the schedule of the learning rates begins.
@@ -143,12 +146,14 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	// The towers scale a vector to length 1, so from zero a single step would point a new item right at its user.
 	from.ZeroRows = l.trained() && !network.Stuck && next.Spec.Data.Retrieval() == nil
 	from.NewLayers = len(network.random) > 0 || network.grown
+	from.Encodings = next.keptEncodings(before)
 	return next, err
 }
 
 // KeepFindings copies what GoOn has found by comparing two jobs, for a job that is derived again from the later one.
 func (f *From) KeepFindings(earlier *From) {
 	f.NewLayers, f.NewFields, f.ZeroRows = earlier.NewLayers, earlier.NewFields, earlier.ZeroRows
+	f.Encodings = earlier.Encodings
 }
 
 // scheduleLeft refuses to continue a schedule that has reached 0 after so many steps: the job would

@@ -98,6 +98,7 @@ var settlingRules = map[string]rule{
 	"spec.train.settled_rate_factor": means("In a warm start, the learning rate of an embedding row [falls as the row gets more updates](warm-starts.md#defaults-of-a-warm-start), down to this share of the job's rate. With 1, all rows have the full rate. It has no effect on a training from scratch.").in(0, 1).byDefault("off"),
 	"spec.from.log_odds":             means("The log-odds of the positives that the earlier job has trained on. fathom fills them in."),
 	"spec.from.absent":               means("The fields whose [columns are absent](data.md#columns-that-come-and-go) from the training records. They and their crosses get no gradient, and are not counted. fathom fills them in."),
+	"spec.from.encodings":            means("The target encodings that go on counting, but [keep their weights](features.md#from-day-to-day). fathom fills them in."),
 	"spec.from.records":              means("How many records the earlier models have trained on. fathom fills it in."),
 	"spec.from.records.uncounted":    means("About how many records were learned before the rows began to count their updates.").in(0, 1<<60),
 	"spec.from.records.counted":      means("How many records were trained on since then, once for each epoch.").in(0, 1<<60),

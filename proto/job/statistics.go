@@ -78,6 +78,54 @@ func (j *Job) StoredTables() ([]Table, error) {
 	return tables, nil
 }
 
+// keptEncodings returns From.Encodings for a warm start from a job's model.
+//
+// A few weights say how far the model trusts an encoding, for all its values at once. An update has too few records to tell, and
+// they mislead it: the rows of rare ids have just learned the labels that the encoding counts, so it can only cancel those. The
+// weights therefore stay as a training from scratch has left them. An encoding that was added since then has none to keep.
+func (j *Job) keptEncodings(before *Job) *[]string {
+	if !j.FollowsRules() || j.Spec.From.NewLayers {
+		return nil
+	}
+	var kept []string
+	for _, f := range j.Spec.Data.Fields {
+		k := fieldNamed(before.Spec.Data.Fields, f.Name)
+		if f.Statistic != StatisticTarget || k < 0 {
+			continue
+		}
+		was := before.Spec.Data.Fields[k]
+		same := was.Statistic == f.Statistic && was.counter() == f.counter()
+		if same && (before.Spec.From == nil || before.Spec.From.keepsEncoding(f.Name)) {
+			kept = append(kept, f.Name)
+		}
+	}
+	if len(kept) == 0 || !sameTargets(&j.Spec.Data, &before.Spec.Data) {
+		return nil
+	}
+	return &kept
+}
+
+// sameTargets reports whether two jobs have the same tasks and classes. Another one would need weights of its own.
+func sameTargets(a, b *Data) bool {
+	return slices.EqualFunc(a.Tasks, b.Tasks, func(x, y Task) bool { return x.Name == y.Name && slices.Equal(x.Classes, y.Classes) })
+}
+
+// keepsEncoding reports whether a field is among the Encodings. f may be nil.
+func (f *From) keepsEncoding(field string) bool {
+	return f != nil && f.Encodings != nil && slices.Contains(*f.Encodings, field)
+}
+
+// UntrainedFields returns the places of the fields whose rows get no gradient: the resting ones, and the kept encodings.
+func (j *Job) UntrainedFields() []int {
+	places := j.RestingFields()
+	for i, f := range j.Spec.Data.ResolvedFields() {
+		if j.Spec.From.keepsEncoding(f.Name) {
+			places = append(places, i)
+		}
+	}
+	return places
+}
+
 // statistics checks the fields that have one.
 func (c *checker) statistics(d *Data) {
 	for i, f := range d.Fields {

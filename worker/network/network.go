@@ -70,8 +70,9 @@ type Network struct {
 	// sizes and names describe the dense tensors, by id.
 	sizes   []int
 	names   []string
-	resting []int // see job.Job.RestingFields
 	learned calibration
+	// resting and untrained are the job's RestingFields and UntrainedFields.
+	resting, untrained []int
 	// unrounded is set while a lane that has failed in int8 is computed again.
 	unrounded bool
 
@@ -115,7 +116,8 @@ func New(cfg Config) (*Network, error) {
 		return nil, fmt.Errorf("plan the embedding: %w", err)
 	}
 	model.OnlyDimensions(m, plan.Used())
-	net := &Network{Plan: plan, cfg: cfg, model: m, columns: m.Columns(), plain: plan.Plain(), resting: j.RestingFields()}
+	net := &Network{Plan: plan, cfg: cfg, model: m, columns: m.Columns(), plain: plan.Plain()}
+	net.resting, net.untrained = j.RestingFields(), j.UntrainedFields()
 	if cfg.Data != nil {
 		net.train, _ = cfg.Data.Split("train")
 	}

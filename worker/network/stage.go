@@ -45,9 +45,9 @@ func (net *Network) scatter(s *Slot) {
 	}
 }
 
-// restGradients clears the input gradients of the fields that job.Job.RestingFields names.
+// restGradients clears the input gradients of the fields that job.Job.UntrainedFields names.
 func (net *Network) restGradients() {
-	for _, field := range net.resting {
+	for _, field := range net.untrained {
 		for c, column := range net.Plan.Columns {
 			for at := field * column.Width; at < len(net.dInput[c]); at += len(net.Plan.Fields) * column.Width {
 				clear(net.dInput[c][at:][:column.Width])
