@@ -166,8 +166,15 @@ var regularizationRules = []defaultRule{
 		}
 		return r.decay(30)
 	}},
-	{autoLinearDecay, cases{{"`every_row` is on, and the model has hidden layers.", "10 / R"}}, "No layer can amplify the first-order weights.",
-		func(r resolver) any { return only(r.Model.Deep(), r.decay(10)) }},
+	{autoLinearDecay, cases{
+		{"`every_row` is on, and the job sets `linear_prior`.", "`linear_prior` / R"},
+		{"`every_row` is on, and the model has hidden layers.", "10 / R"},
+	}, "No layer can amplify the first-order weights.", func(r resolver) any {
+		if prior := r.Train.LinearPrior; prior > 0 {
+			return r.decay(float64(prior))
+		}
+		return only(r.Model.Deep(), r.decay(10))
+	}},
 	{autoFMScale, cases{
 		{"There are fewer than two ids.", "1 / P, for P pairs of fields"},
 		{"`every_row` is on.", "18 / √P"},

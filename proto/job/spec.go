@@ -361,6 +361,8 @@ type Train struct {
 	DenseOptimizer *optim.Config `json:"dense_optimizer,omitempty"`
 	// LinearWeightDecay replaces the weight decay of Optimizer for the first-order weights; 0: it does not.
 	LinearWeightDecay float32 `json:"linear_weight_decay,omitempty"`
+	// LinearPrior is the L2 penalty of the first-order weights, from which a rule derives their weight decay; 0: the usual one.
+	LinearPrior float32 `json:"linear_prior,omitempty"`
 	// LinearRateFactor multiplies the learning rate of Optimizer for the first-order weights; 0: it does not.
 	LinearRateFactor float32 `json:"linear_rate_factor,omitempty"`
 	// ScaleRule turns rates and decays that are right for BaseBatchSize into those

@@ -95,8 +95,14 @@ func (d *Draft) choose(s *sample) {
 			made = append(made, c.fieldOf(one))
 		}
 	}
+	sparse := c.findSparseIDs(singles)
+	dropIdleEncodings(made, sparse)
 	members := c.membersOf(singles)
+	terms := len(c.model.terms)
 	crosses := c.findCrosses(members)
+	if len(c.model.terms) == terms { // no cross has helped, not even one that was left to the network
+		c.settleLinear(made, singles, sparse)
+	}
 	for _, cross := range crosses {
 		made = append(made, c.fieldOf(cross))
 	}

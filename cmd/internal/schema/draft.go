@@ -71,8 +71,10 @@ type Draft struct {
 	added   []string
 	// listwise says that the loss gets such a term.
 	listwise bool
-	// unpaired says that the model gets no factorization machine.
-	unpaired bool
+	// unpaired says that the model gets no factorization machine, and shallow that it gets no hidden layers either.
+	unpaired, shallow bool
+	// linearPrior is the penalty of the first-order weights, or 0 for the default.
+	linearPrior float32
 	// minCount is that of the embeddings, or 0 for the default.
 	minCount int
 }

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"math"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/random"
 )
@@ -12,6 +13,8 @@ import (
 const (
 	// factorsMax is the highest rank that is tried, and factorRounds how often each factor is fitted in turn.
 	factorsMax, factorRounds = 4, 6
+	// pairedIDs is of how many ids the products of embeddings are tried.
+	pairedIDs = 4
 )
 
 // cell is a combination of two values.
@@ -21,6 +24,16 @@ type cell struct {
 	trained, held derivatives
 	// effect is the sum of the factors so far.
 	effect float32
+}
+
+// needsPairs reports whether a product of the embeddings of two ids gains more than gainMin.
+func (m *additive) needsPairs(ids []coded, gainMin float64) bool {
+	for i, a := range ids {
+		if slices.ContainsFunc(ids[:i], func(b coded) bool { return m.factorizedGain(a, b, a.with(b)) > gainMin }) {
+			return true
+		}
+	}
+	return false
 }
 
 // factorizedGain is gain for a product of embeddings of a and b, in the place of a weight for each of their combinations both.

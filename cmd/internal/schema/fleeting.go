@@ -14,8 +14,6 @@ import (
 const (
 	// The effect of a cross is fleeting if the validation records keep less than lastingShare of it, by fleetingSigmas standard errors.
 	lastingShare, fleetingSigmas = 0.75, 3
-	// pairedIDs is of how many ids the products of embeddings are tried on the validation records.
-	pairedIDs = 4
 )
 
 // validation is a linear model that is fitted to the sample, and predicts the validation files.
@@ -104,16 +102,6 @@ func (v *validation) try(cross candidate, whole bool) effect {
 	return effect{found.slope, found.bend, promised}
 }
 
-// needsPairs reports whether a product of the embeddings of two ids helps on the validation records.
-func (v *validation) needsPairs(ids []coded) bool {
-	for i, a := range ids {
-		if slices.ContainsFunc(ids[:i], func(b coded) bool { return v.factorizedGain(a, b, a.with(b)) > gainMin }) {
-			return true
-		}
-	}
-	return false
-}
-
 // dropFleeting leaves out the target encodings of crosses that the validation files refute. made ends with the fields of crosses.
 //
 // If no encoded cross remains, the encodings of single fields go too. They have the same random folds, and make the network overfit
@@ -156,5 +144,5 @@ func (c *chooser) dropFleeting(made []field, crosses, members []candidate) {
 			ids = append(ids, one)
 		}
 	}
-	c.unpaired = !c.newValidation(members).needsPairs(ids) // without the crosses
+	c.unpaired = !c.newValidation(members).needsPairs(ids, gainMin) // without the crosses
 }

@@ -46,6 +46,10 @@ func Propose(ctx context.Context, short *job.Job, flags Options) (text []byte, s
 	if d.fields == nil || short.Spec.Search != nil || !reflect.ValueOf(short.Spec.Embedding).IsZero() {
 		d.minCount = 0
 	}
+	ownModel := !reflect.ValueOf(short.Spec.Model).IsZero() || short.Spec.Search != nil || !reflect.ValueOf(short.Spec.Embedding).IsZero()
+	if d.linearPrior > 0 && (d.fields == nil || ownModel) { // a linear model might lack what they set
+		d.linearPrior, d.shallow, d.unpaired = 0, false, false
+	}
 	if given.Holdout != nil || given.InTime() {
 		d.data.Holdout = nil
 	}

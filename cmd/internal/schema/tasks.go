@@ -116,6 +116,9 @@ func (d *Draft) modelName() string {
 	if len(d.labels) > 1 || d.hasTasks() && d.label.task.Type == model.Multiclass {
 		return model.SharedBottom
 	}
+	if d.shallow {
+		return "lr"
+	}
 	histories := count(d.fields, func(f field) bool { return f.Sequence != "" })
 	if d.unpaired || histories > 0 && d.used()-histories < 2 {
 		return "wide_deep" // DeepFM without its factorization machine, which has no useful pair here

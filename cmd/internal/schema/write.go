@@ -42,6 +42,10 @@ func (d *Draft) YAML(name string) []byte {
 	w.line(1, "train:")
 	w.line(2, "restore_best: true  # keeps the best model; training ends when the validations no longer improve")
 	w.line(2, "final_stage: {}  # once the model is scored, it trains on the held-out records too, but never on test files")
+	if d.linearPrior > 0 {
+		w.line(2, fmt.Sprintf("linear_prior: %v  # rare ids differ much, and no interaction of fields was found; choose again with fathom init as the log grows", d.linearPrior))
+		w.line(2, "monitor: {metric: auc}  # new ids shift the mean prediction, which the calibration corrects; the log loss would stop too early")
+	}
 	if d.listwise {
 		w.line(2, "listwise: 4  # also learns which record of a group is the positive one")
 	}
