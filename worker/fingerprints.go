@@ -114,13 +114,13 @@ func (s *assignment) describeFingerprints(ctx context.Context, r *proto.DataRepo
 	r.Marks = s.data.LearnedBy(j, ofTraining, ofFinal)
 	for _, info := range r.Splits[1:] {
 		r.Marks = slices.Concat(r.Marks, m.Found[info.Split], m.Own[info.Split])
+		if err := s.data.CheckLearned(j, info.Split); err != nil {
+			return err
+		}
 		if info.Seen = len(m.Found[info.Split]) > 0; info.Seen {
 			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
 				"the earlier model has trained on records of the %s split in its final stage, so this job does not score it: hold out newer records", info.Split)})
 		} else if info.Seen = s.data.SplitIsLearned(j, info.Split); info.Seen {
-			if err := s.data.CheckLearned(j, info.Split); err != nil {
-				return err
-			}
 			r.Notices = slices.DeleteFunc(r.Notices, func(n *proto.Notice) bool { return n.GetSplit() == info.Split }) // they are about its score
 			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
 				"this job or an earlier one trains on records of the %s split, so they are not scored: hold out newer records", info.Split)})

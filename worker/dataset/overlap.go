@@ -58,14 +58,15 @@ func (s *Set) SplitIsLearned(j *job.Job, split string) bool {
 	return trains || s.LearnedShare(split, j.Spec.Data.Learned) >= learnedMin
 }
 
-// CheckLearned refuses training files that mix learned and new records, if the job holds out some of both. Neither the job nor
+// CheckLearned refuses training files that mix learned and new records, if the job draws a split from both. Neither the job nor
 // the publishing gate could then tell what the new records have done to the model.
 func (s *Set) CheckLearned(j *job.Job, split string) error {
 	learned := j.Spec.Data.Learned
-	if !s.schema.HeldOut(split) || s.AllLearned(learned) {
+	drawn := s.schema.HeldOut(split) && s.settings.Holdout.Random()
+	if !drawn || !s.SplitIsLearned(j, split) || s.AllLearned(learned) {
 		return nil
 	}
 	return &InputError{Msg: fmt.Sprintf("the earlier model has trained on about %s of the records that this update holds out for its %s split, "+
-		"and no time column tells the learned records from the new ones: give the update only the new records, or train from scratch without --from",
+		"and no times tell the learned records from the new ones: give the update only the new records, or train from scratch without --from",
 		show.Percent(s.LearnedShare(split, learned)), split)}
 }

@@ -31,7 +31,7 @@ func TestWhatASparseIDAddsDecidesTheModel(t *testing.T) {
 		"items differ":      {lasting, false, "lr", "item"},
 		"a follower's days": {lasting, true, "deepfm", "user item"},
 		"items change": {func(user, item int, when float64) float64 {
-			return wave(user, 0) + 6*math.Sin(float64(item)+4*when)
+			return 3*wave(user, 0) + 6*math.Sin(float64(item)+4*when)
 		}, false, "deepfm", "user item"},
 		"only brands differ": {func(user, item int, _ float64) float64 { return wave(user, 0) + 2*wave(1, item%12) }, true, "deepfm", "user"},
 	} {
