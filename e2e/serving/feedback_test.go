@@ -10,14 +10,13 @@ import (
 	"testing"
 )
 
-// sendLabels sends some of the records with the opposite of their labels in training.
+// sendLabels sends some of the records with labels that follow their page, and not their user as in training.
 func (s *server) sendLabels(from, to int) {
 	s.t.Helper()
 	var list []map[string]any
 	for i := from; i < to; i++ {
 		r := records[i]
-		even := strings.ContainsAny(r[0][len(r[0])-1:], "02468")
-		list = append(list, map[string]any{"fathom_id": i, "user": r[0], "page": r[1], "tags": r[2], "age": r[3], "label": even})
+		list = append(list, map[string]any{"fathom_id": i, "user": r[0], "page": r[1], "tags": r[2], "age": r[3], "label": r[1] == "home" || r[1] == "café"})
 	}
 	body, err := json.Marshal(map[string]any{"records": list})
 	if err != nil {

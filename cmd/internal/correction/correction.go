@@ -1,8 +1,9 @@
 // Package correction learns from fresh labels what a frozen model gets wrong, and shifts the model's logits by that.
 //
 // A Kalman filter tracks the effect of each value of each field (filter.go). A logistic regression on the newest labels weighs these
-// effects (fit.go). A change of the label rate counts only as far as missing labels cannot explain it (sample.go). The labels pass
-// through all of this in an order that their contents determine (state.go), so the result does not depend on how they have arrived.
+// effects (fit.go). A change of the label rate counts only as far as missing labels cannot explain it (sample.go), and damaged labels
+// do not count (screen.go). The labels pass through all of this in an order that their contents determine (state.go), so the result
+// does not depend on how they have arrived.
 package correction
 
 import (

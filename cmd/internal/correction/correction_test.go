@@ -92,6 +92,36 @@ func TestFeedbackGainsWhereTheModelIsWrongAndNeverHarms(t *testing.T) {
 	}
 }
 
+func TestDamagedLabelsChangeNoScore(t *testing.T) {
+	for name, damage := range map[string]func(*Label){
+		"inverted":     func(l *Label) { l.Positive = !l.Positive },
+		"no positives": func(l *Label) { l.Positive = false },
+		"no negatives": func(l *Label) { l.Positive = true },
+	} {
+		records := logOf(6000, 0)
+		for _, l := range records[3000:3500] {
+			damage(l)
+		}
+		c, whole := newLearner(1e6), newLearner(1e6)
+		for some := range slices.Chunk(records[:3500], 10) {
+			c.Add(some)
+			c.Settle()
+		}
+		whole.Hold(records[:3500])
+		whole.Settle()
+		later := records[3500:3560]
+		shifts := shiftsOf(c, later)
+		if worst := max(slices.Max(shifts), -slices.Min(shifts)); worst > 0.05 || !slices.Equal(shifts, shiftsOf(whole, later)) {
+			t.Errorf("%s: a logit shifts by %.2f, or the shifts depend on how the labels have arrived", name, worst)
+		}
+		c.Add(records[3500:])
+		c.Settle()
+		if s := c.Summary(); s.Damaged < 500 || s.Labels < 4500 {
+			t.Errorf("%s: after the client is repaired, %d labels count, and %d do not", name, s.Labels, s.Damaged)
+		}
+	}
+}
+
 func TestAFullLearnerKeepsTheLabelsOfTheLastFiles(t *testing.T) {
 	records := logOf(300, 1)
 	for i, r := range records {

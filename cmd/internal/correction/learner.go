@@ -57,7 +57,11 @@ func (c *Learner) Add(labels []*Label) {
 	for some := range slices.Chunk(fresh, 64) { // requests wait meanwhile
 		c.mu.Lock()
 		for _, l := range some {
-			c.state.add(l)
+			if c.state.screen.add(l) {
+				c.state.add(l)
+			} else {
+				c.exact = false // the damage may have begun earlier
+			}
 		}
 		c.mu.Unlock()
 	}

@@ -28,6 +28,8 @@ func fitPoint(n int) int {
 type Summary struct {
 	// Labels is how many are in use. Fitted is how many of them the other numbers are of, and Positives how many of those are 1.
 	Labels, Fitted, Positives int
+	// Damaged is how many more labels there are, from which the correction does not learn.
+	Damaged int
 	// The log losses. A corrected score has the effects that were known at its time, and the present weights.
 	Frozen, Corrected float64
 	// Withheld is the shift of the logit that the newest labels ask for, but that missing labels could explain.
@@ -41,14 +43,17 @@ func (s Summary) Learns() bool { return min(s.Positives, s.Fitted-s.Positives) >
 type state struct {
 	filter
 	Summary
+	screen screen
 	// weights has those of the parts of each key's effect. It is nil if nothing is corrected.
 	weights []float32
 }
 
 // build returns the state of labels with different ids, which are in the order of compare.
-func build(labels []*Label) *state {
+func build(all []*Label) *state {
 	s := new(state)
 	s.reserve()
+	labels := s.screen.sound(all)
+	s.Damaged = len(all) - len(labels)
 	known := labels[:fitPoint(len(labels))]
 	if len(known) > 0 {
 		s.fit(known)

@@ -84,6 +84,9 @@ func (f *Feedback) summaries() (all []summary) {
 func (f *Feedback) report(s summary) {
 	log := f.log.With("model", f.name, "version", s.version, "labels", s.Labels)
 	rounded := func(x float64) float64 { return math.Round(x*1e4) / 1e4 }
+	if s.Damaged > 0 {
+		log.Warn("some feedback is not learned, because its labels are inverted or lack a class: check the client that sends it", "damaged", s.Damaged)
+	}
 	if !s.Learns() {
 		log.Info("feedback corrects no score, because it lacks positives or negatives so far", "positives", s.Positives, "negatives", s.Fitted-s.Positives)
 		return
@@ -101,6 +104,7 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 
 var (
 	labelsMetric   = describe("labels", "Labelled records that correct the version's scores.")
+	damagedMetric  = describe("damaged_labels", "Labelled records that are not learned, because their labels are inverted or lack a class.")
 	lossMetric     = describe("log_loss", "Log loss on the newest labelled records, of the frozen and of the corrected scores.", "scores")
 	withheldMetric = describe("withheld_odds_ratio", "The change of the odds that the newest labels ask for, but that a biased sample could explain. 1 is none.")
 )
@@ -110,6 +114,7 @@ type gains struct{ *Feedback }
 
 func (gains) Describe(to chan<- *prometheus.Desc) {
 	to <- labelsMetric
+	to <- damagedMetric
 	to <- lossMetric
 	to <- withheldMetric
 }
@@ -129,6 +134,7 @@ func (g gains) Collect(to chan<- prometheus.Metric) {
 		}
 		seen[s.version] = true
 		send(labelsMetric, float64(s.Labels))
+		send(damagedMetric, float64(s.Damaged))
 		if s.Fitted > 0 {
 			send(lossMetric, s.Frozen, "frozen")
 			send(lossMetric, s.Corrected, "corrected")
