@@ -44,8 +44,8 @@ type Candidate struct {
 	// Elsewhere says that another attempt follows, by a process that may have files which this one lacks. What cannot be read is then
 	// an error, and no verdict.
 	Elsewhere bool
-	// Followed says that the job is a follower's, whose first files are checked too. Those of any other model from scratch are only
-	// measured, as the reference for the next job.
+	// Followed says that the job is a follower's, whose first files are checked for damage. Of any other model from scratch, only the
+	// newest records are checked, and the files are measured as the reference for the next job.
 	Followed bool
 	// Replaces is the current model of its store, unless the job continues that.
 	Replaces string
@@ -177,8 +177,12 @@ func (e *examination) measureModels(ctx context.Context, earlier string) error {
 		case err != nil:
 		case earlier != "":
 			err = e.measureUpdate(ctx, earlier)
+		case e.Followed:
+			err = e.checkFiles(ctx, false)
 		case trained != nil:
-			err = e.checkFiles(ctx, !e.Followed)
+			if err = e.checkFiles(ctx, true); err == nil {
+				err = e.checkNewest(ctx)
+			}
 		}
 		if err != nil || e.Replaces == "" {
 			return err

@@ -137,17 +137,19 @@ func (e *examination) scoreRival(ctx context.Context, r rival, location string) 
 					return err
 				})
 			}
-			switch {
-			case err != nil:
-			case !e.suffices(r.heldOut):
+			if err != nil {
+				return err
+			}
+			if !e.suffices(r.heldOut) {
 				r.heldOut = nil
-				r.learned, err = e.scoreBoth(ctx, current, exported, asTest(d, d.Train...), "test", "train")
-			case e.hasSeen(split):
+			} else if e.hasSeen(split) {
 				e.note("the models are compared before the final stage, in which the new one has trained on the %s split", split)
 				r.heldOut.budget = e.Result.BudgetCosts(split)
-				if !d.HasStatistics() { // which would count each record's own label
-					r.learned, err = e.scoreBoth(ctx, current, exported, d, split, split)
-				}
+			}
+			// The training records show a final stage that has diverged, and a poor replacement where the held-out records blind both
+			// models. An update with statistics has counted their labels, so it is scored on them only for lack of others.
+			if r.heldOut == nil || !r.continued || e.hasSeen(split) && !d.HasStatistics() {
+				r.learned, err = e.scoreBoth(ctx, current, exported, asTest(d, d.Train...), "test", "train")
 			}
 			return err
 		})
