@@ -187,7 +187,7 @@ func TestTheGateJudgesAWarmStart(t *testing.T) {
 				t.Errorf("%s is wanted: %t, but: %v", name, wanted, err)
 			}
 		}
-		cli(t, 0, "export", "--checkpoint", three+"/checkpoints", "--out", three+"/artifact")
+		cli(t, 0, "export", "--checkpoint", three+"/checkpoints", "--out", three+"/artifact", "--fail-on-gate=false")
 		train(t, 0, 4, impressions(4, 3000, halved), "--from", three)
 	})
 	t.Run("a first model that has diverged", func(t *testing.T) {
@@ -198,7 +198,7 @@ func TestTheGateJudgesAWarmStart(t *testing.T) {
 		}
 		cli(t, 64, "predict", "--model", diverged, "--split", "test")
 		cli(t, 64, "run", job, "--from", diverged)
-		cli(t, 0, "export", "--checkpoint", diverged+"/checkpoints", "--out", diverged+"/artifact")
+		cli(t, 0, "export", "--checkpoint", diverged+"/checkpoints", "--out", diverged+"/artifact", "--fail-on-gate=false")
 	})
 	t.Run("more epochs on the first file", func(t *testing.T) {
 		t.Parallel()

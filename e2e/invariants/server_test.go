@@ -25,11 +25,11 @@ type server struct {
 	grpc proto.GRPCInferenceServiceClient
 }
 
-func serve(t *testing.T, model string) *server {
+func serve(t *testing.T, model string, flags ...string) *server {
 	t.Helper()
 	_, next := process.Loopback(t)
 	web, rpc := next(), next()
-	p := process.Start(t, exec.Command(process.Binary(t), "serve", "--model", model, "--listen", web, "--grpc", rpc))
+	p := process.Start(t, exec.Command(process.Binary(t), append([]string{"serve", "--model", model, "--listen", web, "--grpc", rpc}, flags...)...))
 	s := &server{url: "http://" + web}
 	for poll, limit := time.Tick(10*time.Millisecond), time.After(process.Limit); ; {
 		if r, err := http.Get(s.url + "/v2/health/ready"); err == nil {

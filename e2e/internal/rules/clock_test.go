@@ -31,6 +31,7 @@ var wallClock = map[string]string{
 	"coordinator/checkpoint_commit.go":   "when a checkpoint was made",
 	"coordinator/checkpoint_resume.go":   "when a checkpoint was made, which only orders those of the same step and so of the same state",
 	"coordinator/frontier.go":            "when a job ended, shown",
+	"coordinator/judging.go":             "when a job ended, shown",
 	"coordinator/control.go":             "created and ended, shown; which ended job is forgotten first",
 	"coordinator/decide.go":              "ended, shown",
 	"coordinator/queue.go":               "started, shown",
