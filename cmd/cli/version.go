@@ -11,7 +11,7 @@ import (
 )
 
 // release is the number that CHANGELOG.md has for this source. Between releases, it is that of the next one with "-dev".
-const release = "0.10-dev"
+const release = "0.11-dev"
 
 func newVersion(a *app.App) *cobra.Command {
 	var (
