@@ -164,3 +164,6 @@ func (b *lockedBuffer) String() string {
 	defer b.mu.Unlock()
 	return b.buf.String()
 }
+
+// bareApp is enough to read a job.
+func bareApp(t *testing.T) *app.App { return &app.App{Interrupts: app.NewInterrupts(t.Context())} }

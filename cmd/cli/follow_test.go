@@ -98,7 +98,7 @@ spec: {model: {name: lr}, data: {format: csv, train: [day.csv], fields: [{name: 
 		t.Fatal(err)
 	}
 	for here, want := range map[bool]int{true: 1, false: 3} {
-		source, err := new(app.App).Source(path, nil)
+		source, err := bareApp(t).Source(path, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -40,7 +40,7 @@ func TestCoordinatorsReadTheJobThatWasLaunched(t *testing.T) {
 		t.Fatal(examples, err)
 	}
 	for _, example := range examples {
-		j, err := new(app.App).LoadJob(example, []string{"spec.train.restore_best=false", "spec.model.dropout=0", "spec.train.optimizer.weight_decay=0"})
+		j, err := bareApp(t).LoadJob(example, []string{"spec.train.restore_best=false", "spec.model.dropout=0", "spec.train.optimizer.weight_decay=0"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -49,7 +49,7 @@ func TestCoordinatorsReadTheJobThatWasLaunched(t *testing.T) {
 			t.Fatal(err)
 		}
 		files := objects[slices.IndexFunc(objects, func(o manifest.Object) bool { return o["kind"] == "ConfigMap" })]["data"].(manifest.Object)
-		read, _, err := (&app.App{In: strings.NewReader(files[manifest.JobFile].(string))}).LoadSubmitted("-", nil)
+		read, _, err := (&app.App{In: strings.NewReader(files[manifest.JobFile].(string)), Interrupts: app.NewInterrupts(t.Context())}).LoadSubmitted("-", nil)
 		if err != nil || !bytes.Equal(read.JSON(), j.JSON()) {
 			t.Errorf("%s becomes another job: %v", example, err)
 		}
@@ -126,7 +126,7 @@ func TestALaunchedJobBringsItsFileToTheModelStore(t *testing.T) {
 			break
 		}
 	}
-	_, jobFile, err := new(app.App).LoadSubmitted(filepath.Join(dir, manifest.JobFile), nil)
+	_, jobFile, err := bareApp(t).LoadSubmitted(filepath.Join(dir, manifest.JobFile), nil)
 	if err != nil || !bytes.Contains(jobFile, []byte("epochs: 37")) {
 		t.Errorf("the coordinator has the job file %q, %v", jobFile, err)
 	}
