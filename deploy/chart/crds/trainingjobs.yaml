@@ -806,8 +806,8 @@ spec:
                         type: array
                       window:
                         description: The records that this job takes. fathom fills
-                          it in. A follower also uses it, with 0 days, for a file
-                          that repeats earlier days.
+                          it in. An update also uses it, with 0 days, for files that
+                          repeat learned records.
                         properties:
                           earlier:
                             description: The files of earlier jobs that are read again.
@@ -1564,6 +1564,12 @@ spec:
                     description: Filled in by fathom for `spec.budget.keep_shape`.
                       It names the shape that the earlier model is cut to.
                     type: string
+                  encodings:
+                    description: The target encodings that go on counting, but keep
+                      their weights. fathom fills them in.
+                    items:
+                      type: string
+                    type: array
                   lanes:
                     description: Filled in by releases up to 0.9. It has no effect.
                     maximum: 256
@@ -3184,6 +3190,14 @@ spec:
                     maximum: 256
                     minimum: 1
                     type: integer
+                  linear_prior:
+                    description: The L2 penalty of the first-order weights, beside
+                      the sum of all records' losses. It sets the default of `linear_weight_decay`,
+                      and unlike that stays right as the data grow. Lower it if ids
+                      with few records differ much.
+                    maximum: 1048576
+                    minimum: 0
+                    type: number
                   linear_rate_factor:
                     description: Multiplies the learning rate of the first-order weights,
                       which cannot overfit as embeddings can. 0 stands for 1.
