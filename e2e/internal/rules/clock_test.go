@@ -52,6 +52,7 @@ var wallClock = map[string]string{
 	"worker/agent.go":                           "likewise, of a worker",
 	"cmd/internal/schema/delay.go":              "times in the data",
 	"worker/data.go":                            "times in the data",
+	"worker/learned.go":                         "times in the data",
 	"worker/explain/division.go":                "times in the data",
 	"worker/dataset/index.go":                   "times in the data",
 	"cmd/internal/schema/ages.go":               "times in the data",
