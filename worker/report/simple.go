@@ -135,16 +135,12 @@ func (r *Result) linearRemedy(j *job.Job) string {
 // aucBehind is twice what the default model lacks on additive tables, where the linear baseline is nearly the best possible model.
 const aucBehind = 0.015
 
-// lostShare is how much of the baseline's lead over chance a model must lack for its training to count as broken. A model that is
-// merely behind is far better than none, and the gate compares it with any that is in service.
-const lostShare = 0.25
-
 // judgedEpochs is how many epochs a job must allow to be failed for its linear baseline. Every job that is small enough for a baseline
 // gets more by default. A shorter one is a trial run or the first link of a chain, and is only warned of.
 const judgedEpochs = 5
 
-// BehindLinear returns a failure if the model is far behind a linear baseline, which may be nil, on the validation records:
-// in the AUC by more than aucBehind and lostShare, and in the log loss by more than chance explains. Any test records must show a lead too.
+// BehindLinear returns a failure if the model is clearly behind a linear baseline, which may be nil, on the validation records:
+// in the AUC by more than aucBehind, and in the log loss by more than chance explains. Any test records must show a lead too.
 func (r *Result) BehindLinear(l *Linear, j *job.Job) []GateFailure {
 	if l == nil || !monitor.TrueOdds(j, nil) || j.Spec.Data.Group != "" { // with groups, only the order within each counts
 		return nil
@@ -153,7 +149,7 @@ func (r *Result) BehindLinear(l *Linear, j *job.Job) []GateFailure {
 		return nil
 	}
 	q, linear := r.Measured()["valid"], l.Scores["valid"]
-	if linearLead(q, linear) == "" || linear.AUC-float64(q.AUC) <= max(aucBehind, lostShare*(linear.AUC-0.5)) {
+	if linearLead(q, linear) == "" || linear.AUC-float64(q.AUC) <= aucBehind {
 		return nil
 	}
 	// The records of one day are alike, so a few validation days can favor either model by more than their records suggest.

@@ -58,8 +58,7 @@ func TestOnlyAModelThatIsClearlyBehindItsBaselineFails(t *testing.T) {
 		linear       *Linear
 		warns, fails bool
 	}{
-		"far behind":              {10_000, linearWith(0.65, 0.66), true, true},
-		"behind, but of use":      {10_000, linearWith(0.62, 0.67), true, false},
+		"far behind":              {10_000, linearWith(0.62, 0.67), true, true},
 		"a small table":           {300, linearWith(0.65, 0.64), false, false},
 		"an additive table":       {100_000, linearWith(0.607, 0.675), true, false},
 		"only poorly calibrated":  {100_000, linearWith(0.59, 0.66), true, false},
