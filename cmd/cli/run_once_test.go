@@ -69,7 +69,7 @@ spec: {data: {format: csv, train: ["*.csv"], fields: [{name: a}]}, model: {name:
 	start := func(batch int, seed uint64, says string, sets ...string) {
 		t.Helper()
 		var said bytes.Buffer
-		a := &app.App{Err: &said}
+		a := &app.App{Err: &said, Interrupts: app.NewInterrupts(t.Context())}
 		f := &runFlags{output: app.OutputText, job: app.JobFlags{Follow: true}}
 		var j *job.Job
 		var err error

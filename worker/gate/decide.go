@@ -49,6 +49,8 @@ type rival struct {
 	// heldOut is on records that the new model has not learned. learned is on records that it has, where only a failure
 	// means something. Either may be nil.
 	heldOut, learned *pair
+	// counted says that the new model is an update whose statistics have counted the labels of the learned records.
+	counted bool
 	// recent has the rival's last days.
 	recent history
 }
@@ -125,6 +127,9 @@ func (c checks) pairs(r rival, strict bool) {
 	}
 	if r.learned == nil || len(c.verdict.Failures) > failures {
 		return
+	}
+	if r.counted { // its own labels distort the ranking either way, so only a loss above a constant's means something
+		r.continued, r.reported = false, reported{}
 	}
 	if found := c.models(r.learned, r, strict); len(c.verdict.Failures) > failures {
 		c.verdict.Models = found

@@ -46,7 +46,7 @@ func (e *examination) measureUpdate(ctx context.Context, location string) error 
 		if len(e.shared) == 0 {
 			return nil
 		}
-		return e.scoreRival(ctx, rival{continued: true, recent: e.history}, location)
+		return e.scoreRival(ctx, rival{continued: true, counted: e.Job.Spec.Data.HasStatistics(), recent: e.history}, location)
 	})
 }
 
@@ -147,8 +147,8 @@ func (e *examination) scoreRival(ctx context.Context, r rival, location string) 
 				r.heldOut.budget = e.Result.BudgetCosts(split)
 			}
 			// The training records show a final stage that has diverged, and a poor replacement where the held-out records blind both
-			// models. An update with statistics has counted their labels, so it is scored on them only for lack of others.
-			if r.heldOut == nil || !r.continued || e.hasSeen(split) && !d.HasStatistics() {
+			// models. An update that has counted their labels is scored on them only for lack of others.
+			if r.heldOut == nil || !r.continued || e.hasSeen(split) && !r.counted {
 				r.learned, err = e.scoreBoth(ctx, current, exported, asTest(d, d.Train...), "test", "train")
 			}
 			return err
