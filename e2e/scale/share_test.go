@@ -108,11 +108,11 @@ func (c *cluster) untilDataAreOpen(workers []*node) {
 	})
 }
 
-// sharedFlags make a job's steps cheap, and its data many shuffle windows.
+// sharedFlags make a job's steps cheap, and its data many shuffle windows. The gate is off, because it reads files again on one node.
 func sharedFlags(name string, lanes int) []string {
 	var flags []string
 	for _, set := range []string{"metadata.name=" + name, "spec.cluster.ps=1", "spec.cluster.replicas=1", "spec.cluster.shards=1", "spec.model={name: lr}",
-		"spec.train.batch_size=8192", fmt.Sprint("spec.train.lanes=", lanes), fmt.Sprint("spec.data.shuffle_window_rows=", sized(1<<15, 1<<20))} {
+		"spec.gate.enabled=false", "spec.train.batch_size=8192", fmt.Sprint("spec.train.lanes=", lanes), fmt.Sprint("spec.data.shuffle_window_rows=", sized(1<<15, 1<<20))} {
 		flags = append(flags, "--set", set)
 	}
 	return flags

@@ -46,8 +46,9 @@ func (s *Set) CheckOverlap(j *job.Job) error {
 	return nil
 }
 
-// learnedMin is the share of learned records from which a split's score says too little about new ones.
-const learnedMin = 0.05
+// A split's score says too little about new records if this share of it is learned. Smaller shares also come from logs whose
+// records repeat by nature. The share is lower for a split that is held out, because it is half on the second day of a growing export.
+const learnedOfFiles, learnedOfHoldout = 0.5, 0.25
 
 // SplitIsLearned reports whether the model will have trained on records of a validation or test split: in this job, or in an earlier one.
 func (s *Set) SplitIsLearned(j *job.Job, split string) bool {
@@ -55,7 +56,11 @@ func (s *Set) SplitIsLearned(j *job.Job, split string) bool {
 	if delay := s.settings.LabelDelay; s.schema.HeldOut(split) && delay != nil && delay.Window.From > 0 {
 		return false // its records are later than the learned ones, so they match by chance, or have labels that were late
 	}
-	return trains || s.LearnedShare(split, j.Spec.Data.Learned) >= learnedMin
+	least := learnedOfFiles
+	if s.schema.HeldOut(split) {
+		least = learnedOfHoldout
+	}
+	return trains || s.LearnedShare(split, j.Spec.Data.Learned) >= least
 }
 
 // CheckLearned refuses training files that mix learned and new records, if the job draws a split from both. Neither the job nor

@@ -48,7 +48,7 @@ func compare(ctx context.Context, update *job.Job, retrained string) (c Comparis
 			if len(e.shared) == 0 {
 				return nil
 			}
-			both, err := e.scoreBoth(ctx, champion, challenger, d, "test", "test")
+			both, err := e.scoreBoth(ctx, champion, challenger, d, "test")
 			if both != nil {
 				c = outcome(both.was, both.now)
 			}

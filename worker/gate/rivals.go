@@ -133,7 +133,7 @@ func (e *examination) scoreRival(ctx context.Context, r rival, location string) 
 		return e.withServed(ctx, e.trained, e.Checkpoint, func(exported *probe.Model) (err error) {
 			if split != "" {
 				err = e.withUnseeing(ctx, split, exported, func(unseeing *probe.Model) (err error) {
-					r.heldOut, err = e.scoreBoth(ctx, current, unseeing, d, split, split)
+					r.heldOut, err = e.scoreBoth(ctx, current, unseeing, d, split)
 					return err
 				})
 			}
@@ -149,7 +149,7 @@ func (e *examination) scoreRival(ctx context.Context, r rival, location string) 
 			// The training records show a final stage that has diverged, and a poor replacement where the held-out records blind both
 			// models. An update that has counted their labels is scored on them only for lack of others.
 			if r.heldOut == nil || !r.continued || e.hasSeen(split) && !r.counted {
-				r.learned, err = e.scoreBoth(ctx, current, exported, asTest(d, d.Train...), "test", "train")
+				r.learned, err = e.scoreBoth(ctx, current, exported, d, "train")
 			}
 			return err
 		})
@@ -166,8 +166,8 @@ func (c checks) suffices(heldOut *pair) bool {
 	return heldOut != nil && (!c.Accepts() || len(heldOut.now.Losses) >= leastRecords)
 }
 
-// scoreBoth scores the same records with two models, and returns nil if one cannot read them. name is what the verdict calls the split.
-func (e *examination) scoreBoth(ctx context.Context, current, trained *probe.Model, d job.Data, split, name string) (*pair, error) {
+// scoreBoth scores the same records with two models, and returns nil if one cannot read them.
+func (e *examination) scoreBoth(ctx context.Context, current, trained *probe.Model, d job.Data, split string) (*pair, error) {
 	sample, err := e.readSample(ctx, d, split)
 	if err != nil {
 		return nil, err
@@ -182,7 +182,7 @@ func (e *examination) scoreBoth(ctx context.Context, current, trained *probe.Mod
 			return nil, err
 		}
 	}
-	return &pair{split: name, was: both[0], now: both[1]}, nil
+	return &pair{split: split, was: both[0], now: both[1]}, nil
 }
 
 // reportedBy returns what a result says about its model.
