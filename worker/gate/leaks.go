@@ -35,12 +35,7 @@ func (c checks) leaks(m *measured, h history) {
 				share, ok := f.Explained[c.task][field]
 				return share, ok
 			})
-			was := most.Explained[c.task][field]
-			usual := was
-			if mayHaveNewValues := m.Unknown == nil || m.Unknown[field] > newValuesShare; mayHaveNewValues {
-				usual = max(was, explainedByNewValues)
-			}
-			if ok && explained[field].FarAbove(usual) {
+			if was := most.Explained[c.task][field]; ok && explained[field].FarAbove(was) {
 				c.fail(report.GateFailure{Check: job.CheckLeak, File: m.Name, Field: field},
 					"%s explains %s of its labels, and at most %s on recent days, so it may be a leak: check that it is not computed after the outcome",
 					c.called(field), show.Percent(explained[field].Share), show.Percent(was))

@@ -28,22 +28,14 @@ func flagged(seed uint64, value func(seen, clicked bool) bool) func(*measured) {
 func TestAColumnThatBecomesALeakIsDamage(t *testing.T) {
 	honest := func(seen, _ bool) bool { return seen }
 	equal := func(_, clicked bool) bool { return clicked }
-	included := func(seen, clicked bool) bool { return seen || clicked }
-	withNewValues := func(change func(*measured)) func(*measured) {
-		return func(m *measured) {
-			change(m)
-			m.Unknown["in_history"] = 0.3
-		}
-	}
 	for name, c := range map[string]struct {
 		before, now func(*measured)
 		damaged     bool
 	}{
 		"an honest flag":                 {flagged(1, honest), flagged(2, honest), false},
 		"a flag that equals the label":   {flagged(1, honest), flagged(2, equal), true},
-		"a flag that includes the click": {flagged(1, honest), flagged(2, included), true},
-		"a new value that explains much": {flagged(1, honest), withNewValues(flagged(2, included)), false},
-		"a new value that explains all":  {flagged(1, honest), withNewValues(flagged(2, equal)), true},
+		"a flag that includes the click": {flagged(1, honest), flagged(2, func(seen, clicked bool) bool { return seen || clicked }), true},
+		"a sale that raises the clicks":  {flagged(1, honest), flagged(2, func(seen, clicked bool) bool { return !seen || clicked }), false},
 		"a leak that was accepted":       {flagged(1, equal), flagged(2, equal), false},
 		"a flag that was constant":       {flagged(1, func(_, _ bool) bool { return false }), flagged(2, equal), false},
 		"days of an earlier release":     {func(*measured) {}, flagged(2, equal), false},

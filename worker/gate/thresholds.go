@@ -31,10 +31,6 @@ const (
 	// leastRecordsShare is the share of the current model's training records below which a model from scratch gets no benefit of the doubt.
 	leastRecordsShare = 0.8
 
-	// A new value, such as a sale, may truly explain much of a label. So a field with over newValuesShare of new values counts as a
-	// leak only if it explains far more than explainedByNewValues.
-	newValuesShare, explainedByNewValues = 0.05, 0.3
-
 	// shortDay is the least number of seconds that the records of a whole day span.
 	shortDay = 20 * 60 * 60
 	// piecesLeast is how many recent periods must continue a day for days to be known to come in pieces.

@@ -62,8 +62,9 @@ func (l *Label) explainedBy(groups Coded) (most Explained) {
 }
 
 const (
-	// leastRise is by how much Fisher's z of the correlation must rise: from a share of 0 to 0.14, or from 0.3 to 0.59.
-	leastRise = 0.4
+	// leastRise is by how much Fisher's z of the correlation must rise: from a share of 0 to 0.44, or from 0.3 to 0.79. True changes
+	// reach half to three quarters of that: a sale that begins, or a counter that has had time to fill.
+	leastRise = 0.8
 	// riseSigmas is how many standard errors it must rise by. With groupsMax groups, chance does that less than once in 100,000 times.
 	riseSigmas = 6
 	// doubtRecords are counted as unexplained, because a strong feature can be perfect on a small day.

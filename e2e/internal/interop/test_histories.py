@@ -170,7 +170,7 @@ def test_serve_retrieves_and_ranks(fathom, train, data, tmp_path):
         last = table(fathom, "recommend", "--model", towers, "--catalog", catalog, "--data", data / "test.csv", *flags)[-10:]
         return {"items": [{"item": str(r.recommended), "score": pytest.approx(r.score, abs=1e-9)} for r in last.itertuples()]}
 
-    with serving("--model", tmp_path / "store", "--model", f"ranker={ranker}", "--catalog", catalog, "--log-requests", tmp_path / "log", "--log-sample", "1") as ask:
+    with serving("--model", tmp_path / "store", "--model", f"ranker={ranker}", "--catalog", catalog, "--force-catalog", "--log-requests", tmp_path / "log", "--log-sample", "1") as ask:
         assert ask(context=user) == from_files()
         assert ask(context=user, rank={"model": "ranker"}) == from_files("--rank", ranker)
         wanted = [hit for hit in ask(context=user, k=300)["items"] if int(hit["item"]) % 7 in (1, 2)]
