@@ -59,7 +59,7 @@ func watchPublication(ctx context.Context, a *app.App, c control.API, o app.Outp
 		return err
 	}
 	if end != nil {
-		return Unpublished(s.GetJob(), end, "the coordinator needs --force-publish; fathom export --fail-on-gate=false gives you a copy", "watch again once the cause is gone")
+		return Unpublished(s.GetJob(), end, "submit it again with --force-publish; fathom export --fail-on-gate=false gives you a copy", "watch again once the cause is gone")
 	}
 	if o == app.OutputText {
 		fmt.Fprintf(a.Out, "published %s\n", text.Line(model))
