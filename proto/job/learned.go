@@ -90,7 +90,7 @@ func Samples(learned []string) (all []Sample) {
 	return all
 }
 
-// LearnedReach returns that of all records that the earlier models have learned. Its column is the job's own time column if it
+// LearnedReach returns the Reach of all records that the earlier models have learned. Its column is the job's own time column if it
 // names one. A warm start may not, because it gives up its holdout by time.
 func (j *Job) LearnedReach() (r Reach) {
 	for _, s := range Samples(j.Spec.Data.Learned) {

@@ -110,7 +110,7 @@ func (d *Draft) writeDense(w *writer) {
 	}
 }
 
-// denseSettings are those of a dense input that are given.
+// denseSettings returns the settings that a dense input has, as they are written in a job file.
 func denseSettings(in job.DenseInput) string {
 	all := fmt.Sprintf("name: %s, size: %d", quote(in.Name), in.Size)
 	if in.Transform != "" {

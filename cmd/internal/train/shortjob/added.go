@@ -22,7 +22,7 @@ import (
 
 // Earlier says where the model may be that a job continues. The zero value looks for none.
 type Earlier struct {
-	// Store is that of a follower, or empty.
+	// Store is a follower's model store, or empty.
 	Store string
 	// From says that this machine may look up the model of spec.from.
 	From bool
@@ -129,7 +129,7 @@ func (w Whole) knownColumns(was *job.Data) ([]string, error) {
 	return slices.Concat(columnsOf(*was), proposed), err
 }
 
-// listedColumns returns those of the fields and dense inputs in the text of a job, which may be valid only with its sets.
+// listedColumns returns the columns that the fields and dense inputs of a job file read. The file may be valid only with its --set flags.
 func listedColumns(text []byte) (columns []string, err error) {
 	type input struct{ Name, Column string }
 	var listed struct {
