@@ -56,6 +56,9 @@ func TestDeposedLeaderCommitsNothingOnItsFollower(t *testing.T) {
 				case group.n1 == Learner:
 					cfg.Members = withoutN1()
 				}
+				// n2's request for a vote may reach n0 late. n0 then leaves the next election to the voters before it.
+				cfg.Members = slices.Clone(cfg.Members)
+				slices.Reverse(cfg.Members)
 				if i == 0 {
 					cfg.CachedEntries = 1 // all but the newest entry are read from the disk
 					cfg.Wrap = func(d Disk) Disk { disk.Disk = d; return disk }
