@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/cli/internal/app"
+	"github.com/fathom-train/fathom/cmd/cli/internal/processes"
 	"github.com/fathom-train/fathom/cmd/internal/schema"
 	"github.com/fathom-train/fathom/deploy/jobs"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -105,6 +106,7 @@ func writeExample(a *app.App, f *initFlags) error {
 
 // initJob looks at the data and writes the job.
 func initJob(ctx context.Context, a *app.App, f *initFlags, files []string) error {
+	processes.UseHugePages()
 	out := cmp.Or(f.out, "job.yaml")
 	o, err := f.Options()
 	if err != nil {

@@ -235,6 +235,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 // runJob trains the job on a cluster in dir, from the checkpoint at a location
 // unless that is empty.
 func runJob(ctx context.Context, a *app.App, j *job.Job, dir, restore string, f *runFlags) (err error) {
+	processes.UseHugePages()
 	processes.BoundGarbage() // the gate and the report hold samples of the data
 	if err := train.CheckEndpoint(ctx, j.Spec.Data); err != nil {
 		return err

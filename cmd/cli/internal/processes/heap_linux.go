@@ -15,9 +15,9 @@ import (
 // hugeHeapMax is how much of the heap gets huge pages. The buffers of a step are in its first part, and large caches ask by themselves.
 const hugeHeapMax = 1 << 30
 
-// useHugePages gets them for the heap on systems that give them only on request. Training reads its buffers at random, and
-// with small pages it waits for the translation of their addresses, above all in a virtual machine.
-var useHugePages = sync.OnceFunc(func() {
+// UseHugePages gets them for the heap on systems that give them only on request. With small pages, a short command spends
+// a third of its time in page faults, and training waits for the translation of its addresses, above all in a virtual machine.
+var UseHugePages = sync.OnceFunc(func() {
 	mode, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled")
 	if err != nil || !bytes.Contains(mode, []byte("[madvise]")) {
 		return

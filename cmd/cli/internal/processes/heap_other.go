@@ -2,4 +2,5 @@
 
 package processes
 
-func useHugePages() {}
+// UseHugePages does nothing, because only Linux gives them on request.
+func UseHugePages() {}

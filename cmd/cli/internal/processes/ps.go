@@ -40,7 +40,7 @@ func newPS(a *app.App, host func(context.Context, *ps.Server) error) *cobra.Comm
 			if err := app.CheckCPU(); err != nil {
 				return err
 			}
-			useHugePages()
+			UseHugePages()
 			if host != nil { // which sets the collector
 				f.host = func(ctx context.Context) error { return host(ctx, server) }
 				cfg.Guest = true

@@ -54,7 +54,7 @@ func NewWorker(a *app.App, hold func(ctx context.Context, step uint64) error) *c
 			if err := app.CheckCPU(); err != nil {
 				return err
 			}
-			useHugePages()
+			UseHugePages()
 			BoundGarbage()
 			if memory := machine.Memory(); memory > 0 && os.Getenv("GOMEMLIMIT") == "" { // whoever sets that has sized the worker
 				debug.SetMemoryLimit(int64(memory / 10 * 9))
