@@ -158,7 +158,7 @@ func QuantileEdges(values []float64, bins int) []float32 {
 
 // QuantilesOfCounts returns QuantileEdges for values that occur so many times each.
 func QuantilesOfCounts(values []float64, counts []int) func(bins int) []float32 {
-	h := derive.Histogram{Limit: histogramMax}
+	h := derive.Histogram{Limit: histogramMax, Cells: make([]derive.Cell, 0, min(len(values), histogramMax+1))}
 	for i, x := range values {
 		if math.Abs(x) <= math.MaxFloat32 {
 			h.Add(float32(x), int64(counts[i]))

@@ -134,8 +134,9 @@ func (p *probe) clueOf(c *Column) clue {
 	const bins = 128
 	one := clue{Column: c, order: numbering.UpTo(len(p.rows))}
 	one.cells = codedBy(new(numbering.Keys), len(p.rows), func(i int) uint64 { return uint64(c.Codes[p.rows[i]]) })
-	for _, r := range p.rows {
-		one.words = append(one.words, c.Texts[c.Codes[r]])
+	one.words = make([]string, len(p.rows))
+	for i, r := range p.rows {
+		one.words[i] = c.Texts[c.Codes[r]]
 	}
 	one.unexplained = p.byValue(one.cells, one.order)
 	if c.Amount != nil {

@@ -143,7 +143,7 @@ func (a *Added) AskOfLeaks(names []string) {
 
 // AskOfType asks about a field that is a category only by default, if its column has many fractions. Few of those would ever recur.
 func (a *Added) AskOfType(f job.Field) {
-	if c := a.column(cmp.Or(f.Column, f.Name)); c != nil && c.numeric() && !c.whole && len(c.counts) > manyValues {
+	if c := a.column(cmp.Or(f.Column, f.Name)); c != nil && c.numeric() && !c.whole && c.different > manyValues {
 		const format = "has fractions such as %s, but field %s has no type, which makes each value a category. Give it type: %s, or else type: %s"
 		a.draft.askAbout(c.name, format, c.examples(), quote(f.Name), typeNumeric, typeCategorical)
 	}

@@ -112,7 +112,7 @@ func (d *Draft) findItemFields(ctx context.Context, logged *column, types map[st
 	}
 	d.findAmounts(columns, types, func(c *column) bool { return c == id.of })
 	for _, c := range slices.DeleteFunc(columns, func(c *column) bool { return c == id.of }) {
-		fields, err := d.fieldsOf(c, types[c.name], &sample{rows: upTo(len(c.texts))})
+		fields, err := d.fieldsOf(c, types[c.name], &sample{rows: upTo(len(c.codes))})
 		if err != nil {
 			return fault.Input(err)
 		}
@@ -132,7 +132,7 @@ func (f field) ofItems() field {
 	if f.Type == typeText {
 		f = f.asTitle()
 	}
-	tagged := 5*count(c.distinct, func(t string) bool { return strings.Contains(t, "|") }) > len(c.counts)
+	tagged := 5*count(c.distinct, func(t string) bool { return strings.Contains(t, "|") }) > c.different
 	switch {
 	case f.given && f.left || c.unusable != "" || c.name == "":
 	case f.given && (f.Type == typeText || f.Separator != ""):
@@ -148,10 +148,10 @@ func (f field) ofItems() field {
 		f.Type, f.Separator = "", c.separator()
 		return f.kept("several values for an item")
 	case f.Type == typeText:
-	case f.Separator == " " && 2*len(c.counts) > c.present && c.prose():
+	case f.Separator == " " && 2*c.different > c.present && c.prose():
 		f.Separator = ""
 		return f.asText().asTitle()
-	case !f.given && !f.left && 2*len(c.counts) > c.present:
+	case !f.given && !f.left && 2*c.different > c.present:
 		return f.leave("few items share a value")
 	}
 	return f

@@ -176,7 +176,7 @@ func (c *chooser) fitSingles() (singles []candidate) {
 			if gain > c.gainMin && c.s.jagged(c.fields[i], bins) {
 				c.fields[i].EdgeWeight = 1
 			}
-		} else if f := &c.fields[i]; bins.values > 0 && len(f.of.counts) > job.DefaultBins && c.s.records < enoughRecords {
+		} else if f := &c.fields[i]; bins.values > 0 && f.of.different > job.DefaultBins && c.s.records < enoughRecords {
 			f.Bins = crossBins // more would only help to memorize records
 		}
 	}
@@ -214,7 +214,7 @@ func (c *chooser) settleTimeParts() (singles []candidate) {
 
 // refine gives a number of a large table more than the usual bins, if these gain more than a price.
 func (c *chooser) refine(f *field, price float64) {
-	if c.s.records < enoughRecords || len(f.of.counts) <= finestBins {
+	if c.s.records < enoughRecords || f.of.different <= finestBins {
 		return
 	}
 	numbers := c.s.codedNumbers(*f)
@@ -267,7 +267,7 @@ func (c *chooser) settleNumbers(singles []candidate) []candidate {
 
 // needsCrosses reports whether a field is more than a number or a flag. The network learns by itself how those interact.
 func (c *chooser) needsCrosses(field int) bool {
-	return c.fields[field].Type != typeNumeric && len(c.fields[field].of.counts) > 2
+	return c.fields[field].Type != typeNumeric && c.fields[field].of.different > 2
 }
 
 // mayCross reports whether a cross could earn its cost.

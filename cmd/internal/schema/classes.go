@@ -21,7 +21,7 @@ func (c *column) meansClass(text, kind string) bool {
 // spellClasses prepares a column that may have classes. It restores those that were taken for missing values, and gives
 // one spelling to those that training cannot tell apart, such as 1 and 1.0.
 func (c *column) spellClasses(kind string) {
-	if len(c.counts) > 2*model.ClassesMax {
+	if c.different > 2*model.ClassesMax {
 		return
 	}
 	first, spelling := map[string]string{}, map[string]string{}
@@ -37,12 +37,14 @@ func (c *column) spellClasses(kind string) {
 	if c.marks == nil && len(first) == len(spelling) { // nothing would change
 		return
 	}
-	for r, t := range c.texts {
-		if c.texts[r] = spelling[t]; c.marks != nil && (c.meansClass(c.marks[r], kind) || slices.Contains(words, c.marks[r])) {
-			c.texts[r], c.marks[r] = c.marks[r], ""
+	c.setTexts(len(c.codes), func(r int) string {
+		if c.marks == nil || !c.meansClass(c.marks[r], kind) && !slices.Contains(words, c.marks[r]) {
+			return spelling[c.textOf(r)]
 		}
-	}
-	c.count()
+		class := c.marks[r]
+		c.marks[r] = ""
+		return class
+	})
 }
 
 // checkClasses asks about classes that may be one.

@@ -50,7 +50,7 @@ func findClock(columns, later []*column, skip func(*column) bool) (found *column
 		c.rate(all, columnNamed(later, c.name))
 	}
 	slices.SortStableFunc(all, func(a, b *clock) int {
-		return cmp.Or(cmp.Compare(min(len(a.not), 1), min(len(b.not), 1)), b.merit-a.merit, len(b.counts)-len(a.counts))
+		return cmp.Or(cmp.Compare(min(len(a.not), 1), min(len(b.not), 1)), b.merit-a.merit, b.different-a.different)
 	})
 	var others []string
 	for i, c := range all {
@@ -83,9 +83,9 @@ const clocksNamed = 4
 // objection says why the column is not the time of a record, or is empty.
 func (c *clock) objection(columns []*column, skip func(*column) bool) string {
 	switch {
-	case 100*c.present < 95*len(c.texts):
-		return fmt.Sprintf("%.0f%% of its values are missing", 100-100*float64(c.present)/float64(len(c.texts)))
-	case len(c.counts) < 2:
+	case 100*c.present < 95*len(c.codes):
+		return fmt.Sprintf("%.0f%% of its values are missing", 100-100*float64(c.present)/float64(len(c.codes)))
+	case c.different < 2:
 		return "it has one value"
 	case c.time:
 		return ""
@@ -104,7 +104,7 @@ func (c *clock) objection(columns []*column, skip func(*column) bool) string {
 
 // belongsTo reports whether the time is a property of an id that recurs, as the day on which a user has signed up.
 func (c *clock) belongsTo(id *column) bool {
-	if len(id.counts) < 3 || id.numeric() && !id.whole || id.named(occasions...) || id.isTime() || !c.determinedBy(id) {
+	if id.different < 3 || id.numeric() && !id.whole || id.named(occasions...) || id.isTime() || !c.determinedBy(id) {
 		return false
 	}
 	// An id that only ever comes in one run is an occasion, whatever it is called.

@@ -90,11 +90,10 @@ type codedNumbers struct {
 
 func (s *sample) codedNumbers(f field) codedNumbers {
 	return s.amounts.get(f.of, func() codedNumbers {
-		a := codedNumbers{coded: f.of.coded.at(s.rows)}
-		for i, code := range a.codes {
-			if int(code) == len(a.numbers) {
-				a.numbers = append(a.numbers, f.of.amount(f.of.texts[s.rows[i]]))
-			}
+		values := s.valuesOf(f.of)
+		a := codedNumbers{coded: values.coded, numbers: make([]float64, values.values)}
+		for i, code := range values.inColumn {
+			a.numbers[i] = f.of.amountOf(code)
 		}
 		a.quantiles = sync.OnceValue(func() func(int) []float32 { return dataset.QuantilesOfCounts(a.numbers, a.sizes()) })
 		return a
@@ -106,10 +105,14 @@ func (a codedNumbers) edges(bins int) []float32 {
 }
 
 func (a codedNumbers) binned(edges []float32, bins int) coded {
-	ofNumber := binned(a.numbers, edges, bins)
-	all := coded{make([]int32, len(a.codes)), ofNumber.values}
+	return a.through(binned(a.numbers, edges, bins))
+}
+
+// through gives each record the code that another numbering has for its value.
+func (a coded) through(ofValue coded) coded {
+	all := coded{make([]int32, len(a.codes)), ofValue.values}
 	for i, code := range a.codes {
-		all.codes[i] = ofNumber.codes[code]
+		all.codes[i] = ofValue.codes[code]
 	}
 	return all
 }

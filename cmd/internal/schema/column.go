@@ -2,7 +2,6 @@ package schema
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -15,11 +14,13 @@ import (
 // column is what the records of a look say about one column.
 type column struct {
 	name, stored string
-	texts        []string       // by record; "" is missing
-	counts       map[string]int // of the texts that are not missing
-	coded                       // by record, the place of its text in distinct
-	distinct     []string
-	marks        []string // by record, the text that was taken for a missing value; nil if there is none
+	textCodes              // the different texts; "" is missing
+	coded                  // by record, the place of its text in distinct
+	times        []int     // by code, how many records have it
+	parsed       []float64 // by code, the number in its text, or NaN
+	absent       int32     // the code of "", or -1
+	different    int       // texts that are not missing
+	marks        []string  // by record, the text that was taken for a missing value; nil if there is none
 	present      int
 	numbers      int // texts that are numbers
 	noughts      int // and those that are 0, however it is written
@@ -56,91 +57,83 @@ var oddMissing = []string{"NA", "na", "?", "-", "--", ".", "none", "nil", "undef
 
 // newColumn takes texts without surrounding white space.
 func newColumn(name, stored string, texts []string) *column {
-	c := &column{name: name, stored: stored, texts: texts}
-	c.count()
+	return columnOf(name, stored, len(texts), func(r int) string { return texts[r] })
+}
+
+// columnOf is newColumn for a function that returns the text of each record.
+func columnOf(name, stored string, records int, text func(record int) string) *column {
+	c := &column{name: name, stored: stored}
+	c.setTexts(records, text)
 	c.markMissing(missing)
 	c.findOddMissing()
 	c.findOddDates()
 	return c
 }
 
-// count derives all figures from the texts.
-func (c *column) count() {
-	c.counts, c.distinct, c.codes = make(map[string]int, expectedValues(c.texts)), nil, make([]int32, len(c.texts))
-	var recent shortCodes
-	for r, t := range c.texts { // counts has the codes at first
-		slot, word := recent.slot(t)
-		if word != 0 && slot.word == word {
-			c.codes[r] = slot.code
-			continue
-		}
-		code, ok := c.counts[t]
-		if !ok {
-			code = len(c.distinct)
-			c.counts[t], c.distinct = code, append(c.distinct, t)
-		}
-		c.codes[r] = int32(code)
-		*slot = shortCode{word, int32(code)}
+// setTexts replaces the records, and derives all figures from them. text may read the old ones.
+func (c *column) setTexts(records int, text func(record int) string) {
+	var texts textCodes
+	codes := make([]int32, records)
+	for r := range codes {
+		codes[r] = texts.add(text(r))
 	}
-	delete(c.counts, "")
-	c.coded.values, c.present, c.bytes, c.numbers = len(c.distinct), 0, 0, 0
-	c.noughts = 0
+	c.textCodes, c.coded = texts, coded{codes, len(texts.distinct)}
+	c.times, c.parsed, c.absent = c.sizes(), make([]float64, len(c.distinct)), c.codeOf("")
+	c.different, c.present, c.bytes, c.numbers, c.noughts = 0, 0, 0, 0, 0
 	c.whole, c.zeros, c.min, c.max = true, false, math.Inf(1), math.Inf(-1)
-	for code, n := range c.sizes() {
-		if t := c.distinct[code]; t != "" {
-			c.counts[t], c.present, c.bytes = n, c.present+n, c.bytes+n*len(t)
-			c.number(t, n)
+	for code, t := range c.distinct {
+		c.parsed[code] = math.NaN()
+		if n := c.times[code]; t != "" {
+			c.different, c.present, c.bytes = c.different+1, c.present+n, c.bytes+n*len(t)
+			c.parsed[code] = c.number(t, n)
 		}
 	}
 }
 
-// shortCodes keeps the codes of recent texts of a few bytes, which spares most records the map.
-type shortCodes [1 << 12]shortCode
+// textOf returns the text of a record.
+func (c *column) textOf(record int) string { return c.distinct[c.codes[record]] }
 
-type shortCode struct {
-	word uint64
-	code int32
+// has reports whether a record has a value.
+func (c *column) has(record int) bool { return c.codes[record] != c.absent }
+
+// textsOf returns the texts of some records, or of all if rows is nil.
+func (c *column) textsOf(rows []int) []string {
+	return mapped(c, rows, func(t string) string { return t })
 }
 
-// slot returns the place of a text, and a word that no other text has. The word is 0 if the text is too long for that.
-func (s *shortCodes) slot(text string) (_ *shortCode, word uint64) {
-	if len(text) > 9 {
-		return &s[0], 0
+// occurrences counts the records that have a text, which is not the missing one.
+func (c *column) occurrences(text string) int {
+	if code := c.codeOf(text); code != c.absent && code >= 0 {
+		return c.times[code]
 	}
-	word = 1
-	for _, b := range []byte(text) {
-		if b >= 1<<7 {
-			return &s[0], 0
+	return 0
+}
+
+// counts yields the texts that are not missing, with their occurrences.
+func (c *column) counts(yield func(text string, n int) bool) {
+	for code, t := range c.distinct {
+		if t != "" && !yield(t, c.times[code]) {
+			return
 		}
-		word = word<<7 | uint64(b)
 	}
-	return &s[word*0x9e3779b97f4a7c15>>52], word
-}
-
-// expectedValues guesses how many different texts there are, which spares a map most of its growing.
-func expectedValues(texts []string) int {
-	const looked = 1024
-	seen := map[string]bool{}
-	for _, t := range texts[:min(len(texts), looked)] {
-		seen[t] = true
-	}
-	return len(seen) * len(seen) / looked * (len(texts) / looked) / 2
 }
 
 // markMissing takes some texts for missing values.
 func (c *column) markMissing(texts []string) {
-	if !slices.ContainsFunc(texts, func(t string) bool { return c.counts[t] > 0 }) {
+	if !slices.ContainsFunc(texts, func(t string) bool { return c.occurrences(t) > 0 }) {
 		return
 	}
 	if c.marks == nil {
-		c.marks = make([]string, len(c.texts))
+		c.marks = make([]string, len(c.codes))
 	}
-	for r, t := range c.texts {
-		if t != "" && slices.Contains(texts, t) {
-			c.texts[r], c.marks[r] = "", t
+	c.setTexts(len(c.codes), func(r int) string {
+		t := c.textOf(r)
+		if t == "" || !slices.Contains(texts, t) {
+			return t
 		}
-	}
-	c.count()
+		c.marks[r] = t
+		return ""
+	})
 }
 
 // markListedMissing takes the texts that a job lists for missing values, however their numbers are written.
@@ -158,27 +151,27 @@ func markListedMissing(columns []*column, listed []string) {
 // mapped applies a function to the texts of some records, or of all if rows is nil. It calls it once for each text.
 func mapped[T any](c *column, rows []int, f func(text string) T) []T {
 	if rows == nil {
-		rows = upTo(len(c.texts))
+		rows = upTo(len(c.codes))
 	}
 	all, after := make([]T, len(rows)), make([]int32, len(c.distinct))
 	for i, r := range rows {
 		if first := &after[c.codes[r]]; *first > 0 {
 			all[i] = all[*first-1]
 		} else {
-			all[i], *first = f(c.texts[r]), int32(i+1)
+			all[i], *first = f(c.textOf(r)), int32(i+1)
 		}
 	}
 	return all
 }
 
-// number takes in a text that occurs n times.
-func (c *column) number(t string, n int) {
+// number takes in a text that occurs n times, and returns its number or NaN.
+func (c *column) number(t string, n int) float64 {
 	if t[0] > '9' { // spares most texts the allocation of an error
-		return
+		return math.NaN()
 	}
-	v, err := dataset.ParseNumber(t)
-	if err != nil || math.IsInf(v, 0) || math.IsNaN(v) {
-		return
+	v := number(t)
+	if math.IsInf(v, 0) || math.IsNaN(v) {
+		return v
 	}
 	c.numbers += n
 	if v == 0 {
@@ -187,6 +180,7 @@ func (c *column) number(t string, n int) {
 	c.whole = c.whole && v == math.Trunc(v)
 	c.zeros = c.zeros || len(t) > 1 && t[0] == '0' && t[1] != '.'
 	c.min, c.max = min(c.min, v), max(c.max, v)
+	return v
 }
 
 // straysMax is how many different texts a column of numbers may have by accident.
@@ -195,7 +189,7 @@ const straysMax = 10
 // findOddMissing looks for texts that stand for missing numbers. Infinity and a few stray texts among many numbers count as
 // such, because the column is of no use as categories.
 func (c *column) findOddMissing() {
-	if c.numbers == c.present || c.numbers == 0 || 2*c.numbers < c.present && len(c.counts) <= fewValues {
+	if c.numbers == c.present || c.numbers == 0 || 2*c.numbers < c.present && c.different <= fewValues {
 		return
 	}
 	var odd, strays []string
@@ -209,10 +203,10 @@ func (c *column) findOddMissing() {
 			strays = append(strays, t)
 		case strings.Contains(t, ",") && strings.Trim(t, "+-.,0123456789") == "": // findDecimal decides
 			return
-		case c.counts[t] > spare || len(strays) >= straysMax || len(c.counts) <= gradesMax || c.whole && (c.zeros || c.hint() == idHint):
+		case c.occurrences(t) > spare || len(strays) >= straysMax || c.different <= gradesMax || c.whole && (c.zeros || c.hint() == idHint):
 			return
 		default:
-			strays, spare = append(strays, t), spare-c.counts[t]
+			strays, spare = append(strays, t), spare-c.occurrences(t)
 		}
 	}
 	c.odd, c.strays = append(odd, strays...), strays
@@ -249,38 +243,43 @@ func (c *column) list() bool {
 
 // values returns the different texts, the most frequent first.
 func (c *column) values() []string {
-	all := slices.AppendSeq(make([]string, 0, len(c.counts)), maps.Keys(c.counts))
-	slices.SortFunc(all, func(a, b string) int {
-		return cmp.Or(c.counts[b]-c.counts[a], strings.Compare(a, b))
+	codes := slices.DeleteFunc(upTo(len(c.distinct)), func(code int) bool { return c.distinct[code] == "" })
+	slices.SortFunc(codes, func(a, b int) int {
+		if more := c.times[b] - c.times[a]; more != 0 {
+			return more
+		}
+		return strings.Compare(c.distinct[a], c.distinct[b])
 	})
-	return all
+	return pick(c.distinct, codes)
 }
 
 // unique reports whether nearly every record of the files has a value of its own. In a sample of one record in n,
 // values recur up to n times less often than in the files.
 func (c *column) unique() bool {
-	times := max(1, float64(c.records)/float64(len(c.texts)))
-	return c.present >= enough && 20*times*float64(c.present-len(c.counts)) < float64(c.present)
+	times := max(1, float64(c.records)/float64(len(c.codes)))
+	return c.present >= enough && 20*times*float64(c.present-c.different) < float64(c.present)
 }
 
 // determinedBy reports whether the values of an id recur, nearly always with the same value of the column.
 func (c *column) determinedBy(id *column) bool {
-	first := slices.Repeat([]int32{-1}, len(id.distinct))
+	table := codeTables.Get().(*codeTable)
+	defer codeTables.Put(table)
+	first := zeroed(&table.slots, len(id.distinct)) // the codes plus 1
 	again, differing := 0, 0
 	for r, code := range id.codes {
 		switch {
 		case 50*differing > len(id.codes):
 			return false
-		case id.texts[r] == "" || c.texts[r] == "":
-		case first[code] < 0:
-			first[code] = c.codes[r]
+		case !id.has(r) || !c.has(r):
+		case first[code] == 0:
+			first[code] = c.codes[r] + 1
 		default:
-			if again++; first[code] != c.codes[r] {
+			if again++; first[code] != c.codes[r]+1 {
 				differing++
 			}
 		}
 	}
-	return again >= max(often, len(c.texts)/10) && 50*differing <= again
+	return again >= max(often, len(c.codes)/10) && 50*differing <= again
 }
 
 // number returns the number in a text, or NaN.
@@ -300,6 +299,14 @@ func (c *column) amount(text string) float64 {
 		}
 	}
 	return number(text)
+}
+
+// amountOf is amount for the text with a code.
+func (c *column) amountOf(code int) float64 {
+	if c.numeric() {
+		return c.parsed[code]
+	}
+	return c.amount(c.distinct[code])
 }
 
 // order compares two values as the holdout does.

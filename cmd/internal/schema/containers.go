@@ -62,20 +62,20 @@ func (c *column) parse(vectors bool) *container {
 		entries, err := dataset.ParseEntries(t, vectors)
 		if err != nil {
 			h.odd = cmp.Or(h.odd, err)
-			h.oddRecords += c.counts[t]
+			h.oddRecords += c.occurrences(t)
 		}
 		if h.oddRecords > c.present/50 {
 			return &container{}
 		}
 		h.entries[code] = entries
-		lengths[len(entries)] += c.counts[t]
+		lengths[len(entries)] += c.occurrences(t)
 		if vectors && len(entries) > 0 && (h.size == 0 || lengths[len(entries)] > lengths[h.size]) {
 			h.size = len(entries)
 		}
 	}
 	byKey := map[string]*keyNumbers{}
 	for code, entries := range h.entries {
-		n := c.counts[c.distinct[code]]
+		n := c.occurrences(c.distinct[code])
 		if vectors && len(entries) > 0 && len(entries) != h.size {
 			h.odd = cmp.Or(h.odd, fmt.Errorf("a vector has %d numbers, and most have %d", len(entries), h.size))
 			h.oddRecords += n
@@ -205,7 +205,7 @@ func (c *column) unpack(h *container, name func(key string) string) (columns []*
 	texts := map[string][]string{}
 	for _, k := range h.measurements() {
 		h.unpacked = append(h.unpacked, k.key)
-		texts[k.key] = make([]string, len(c.texts))
+		texts[k.key] = make([]string, len(c.codes))
 	}
 	for r := 0; r < len(c.codes) && len(texts) > 0; r++ {
 		for _, e := range h.entries[c.codes[r]] {

@@ -29,7 +29,7 @@ func (d *Draft) dropCopies(s *sample) {
 			codes, pattern := all[i].codes, patterns[i]
 			at := slices.IndexFunc(originals[pattern], func(other field) bool {
 				if f.Type == typeNumeric {
-					return other.Type == f.Type && slices.Equal(f.of.texts, other.of.texts)
+					return other.Type == f.Type && slices.Equal(f.of.codes, other.of.codes) && slices.Equal(f.of.distinct, other.of.distinct)
 				}
 				return other.Type == f.Type && slices.Equal(codes, s.categories(other).codes)
 			})

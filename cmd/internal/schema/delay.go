@@ -72,7 +72,7 @@ func (d *Draft) proposeDelay(ages []float64) (days float64) {
 		}
 		var records []aged
 		for r, positive := range mapped(l.column, nil, l.test()) {
-			if l.texts[r] != "" && !math.IsNaN(ages[r]) {
+			if l.has(r) && !math.IsNaN(ages[r]) {
 				records = append(records, aged{ages[r], positive})
 			}
 		}

@@ -81,21 +81,8 @@ type Draft struct {
 
 func columnsOf(t *preview.Table, format string) []*column {
 	columns := make([]*column, len(t.Columns))
-	texts := make([][]string, len(t.Columns))
-	each(len(texts), func(i int) { texts[i] = make([]string, len(t.Rows)) })
-	const near = 128 // so many records stay in a near cache while their columns are read
-	eachRange(len(t.Rows), func(lo, hi int) {
-		for rows := range slices.Chunk(t.Rows[lo:hi], near) {
-			for i, column := range texts {
-				for r, row := range rows {
-					column[lo+r] = strings.TrimSpace(row[i])
-				}
-			}
-			lo += len(rows)
-		}
-	})
 	each(len(columns), func(i int) {
-		columns[i] = newColumn(t.Columns[i], t.Stored[i], texts[i])
+		columns[i] = columnOf(t.Columns[i], t.Stored[i], len(t.Rows), func(r int) string { return strings.TrimSpace(t.Rows[r][i]) })
 		columns[i].json, columns[i].records = format == job.FormatJSONL, t.Estimated
 		columns[i].joined = slices.Contains(t.Joined, t.Columns[i])
 	})
@@ -247,7 +234,7 @@ func (d *Draft) findFields(columns []*column, t *preview.Table, o Options, s *sa
 		}
 	}
 	each(len(columns), func(i int) { // the sample keeps these for wholeField
-		if c := columns[i]; c.numeric() && c.whole && len(c.counts) > 2 && !d.isLabel(c) && o.Types[c.name] == "" {
+		if c := columns[i]; c.numeric() && c.whole && c.different > 2 && !d.isLabel(c) && o.Types[c.name] == "" {
 			s.effects(c)
 		}
 	})
@@ -285,7 +272,7 @@ func (d *Draft) findFields(columns []*column, t *preview.Table, o Options, s *sa
 
 // divide decides the holdout, and returns the records that training will see.
 func (d *Draft) divide(columns []*column, tables Tables, o Options) (*sample, error) {
-	s := &sample{rows: make([]int, 0, len(d.label.texts)), valid: map[string]*column{}}
+	s := &sample{rows: make([]int, 0, len(d.label.codes)), valid: map[string]*column{}}
 	later := d.validationColumns(tables.Valid)
 	clock, err := d.clockOf(columns, later, o)
 	if err != nil {
@@ -303,12 +290,12 @@ func (d *Draft) divide(columns []*column, tables Tables, o Options) (*sample, er
 	cut := d.holdOut(columns, clock, s.records)
 	h := d.data.Holdout
 	var valid []int
-	for r := range d.label.texts {
+	for r := range d.label.codes {
 		switch {
-		case !slices.ContainsFunc(d.labels, func(l *label) bool { return l.texts[r] != "" }):
-		case !cut || clock.texts[r] == "" || clock.order(clock.texts[r], h.ValidFrom) < 0:
+		case !slices.ContainsFunc(d.labels, func(l *label) bool { return l.has(r) }):
+		case !cut || !clock.has(r) || clock.order(clock.textOf(r), h.ValidFrom) < 0:
 			s.rows = append(s.rows, r)
-		case h.TestFrom == "" || clock.order(clock.texts[r], h.TestFrom) < 0:
+		case h.TestFrom == "" || clock.order(clock.textOf(r), h.TestFrom) < 0:
 			valid = append(valid, r)
 		}
 	}
@@ -320,7 +307,10 @@ func (d *Draft) divide(columns []*column, tables Tables, o Options) (*sample, er
 	}
 	if cut { // there are no validation files
 		later = make([]*column, len(columns))
-		each(len(columns), func(i int) { later[i] = newColumn(columns[i].name, columns[i].stored, pick(columns[i].texts, valid)) })
+		each(len(columns), func(i int) {
+			c := columns[i]
+			later[i] = columnOf(c.name, c.stored, len(valid), func(r int) string { return c.textOf(valid[r]) })
+		})
 	}
 	for _, c := range later {
 		s.valid[c.name] = c
@@ -338,7 +328,7 @@ func (d *Draft) validationColumns(t *preview.Table) []*column {
 	}
 	columns := columnsOf(t, d.data.Format)
 	if w := columnNamed(columns, d.data.Weight); w != nil {
-		keepRecords(columns, func(r int) bool { return weightOf(w.texts[r]) != 0 })
+		keepRecords(columns, func(r int) bool { return weightOf(w.textOf(r)) != 0 })
 	}
 	for i, c := range columns {
 		if slices.Contains(d.data.MissingIsNegative, c.name) {
@@ -407,7 +397,7 @@ func (d *Draft) dropUnknown(s *sample) {
 
 // warnOfNewIDs remarks on an id that is left out for its new values, although it says much about the label while they last.
 func (d *Draft) warnOfNewIDs(f field, s *sample) {
-	if s.clock == nil || len(s.targets) == 0 || len(f.of.counts) <= rateValues || f.of.name == d.data.Group || f.of.present < rareCount*len(f.of.counts) {
+	if s.clock == nil || len(s.targets) == 0 || f.of.different <= rateValues || f.of.name == d.data.Group || f.of.present < rareCount*f.of.different {
 		return
 	}
 	m := newAdditive(s.targets, s.timelessFolds(d.fields)) // folds by time would have only new values too

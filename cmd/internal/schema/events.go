@@ -51,14 +51,14 @@ func idOf(columns []*column, words []string) *column { return cmp.Or(idsOf(colum
 func (c *column) objectionToID(others []*column) string {
 	others = slices.DeleteFunc(slices.Clone(others), func(o *column) bool { return o == c || o.unique() || o.named(occasions...) })
 	switch {
-	case len(c.counts) < 2:
+	case c.different < 2:
 		return "it does not vary"
 	case c.unique():
 		return "it differs in nearly every event"
 	case slices.ContainsFunc(others, func(o *column) bool { return 2*c.present < o.present }):
-		return fmt.Sprintf("%.0f%% of its values are missing", 100-100*float64(c.present)/float64(len(c.texts)))
-	case len(c.counts) <= manyValues && slices.ContainsFunc(others, func(o *column) bool { return 5*len(c.counts) <= len(o.counts) }):
-		return fmt.Sprintf("it has only %d different values", len(c.counts))
+		return fmt.Sprintf("%.0f%% of its values are missing", 100-100*float64(c.present)/float64(len(c.codes)))
+	case c.different <= manyValues && slices.ContainsFunc(others, func(o *column) bool { return 5*c.different <= o.different }):
+		return fmt.Sprintf("it has only %d different values", c.different)
 	}
 	return ""
 }
@@ -67,8 +67,8 @@ func (c *column) objectionToID(others []*column) string {
 func (d *Draft) findID(role string, candidates []*column) *column {
 	fitting := findColumn(candidates, func(c *column) bool { return c.objectionToID(candidates) == "" })
 	found := cmp.Or(fitting, cmp.Or(candidates...))
-	if found != nil && 2*found.present < len(found.texts) {
-		d.tell("left out the events without %s, which are %.0f%% of all; choose another column with --column %s=NAME", quote(found.name), 100-100*float64(found.present)/float64(len(found.texts)), role)
+	if found != nil && 2*found.present < len(found.codes) {
+		d.tell("left out the events without %s, which are %.0f%% of all; choose another column with --column %s=NAME", quote(found.name), 100-100*float64(found.present)/float64(len(found.codes)), role)
 	}
 	var others []string
 	for _, c := range candidates {
@@ -114,7 +114,7 @@ func (d *Draft) findEvents(columns []*column, given map[string]string) (*job.Eve
 	guesses := []*column{id("user", userWords), id("item", itemWords),
 		cmp.Or(clock, idOf(free, []string{"time", "timestamp", "ts"})),
 		findColumn(free, func(c *column) bool {
-			return slices.Contains(actionNames, strings.Join(wordsOf(c.name), "")) && len(c.counts) > 1 && len(c.counts) <= manyValues
+			return slices.Contains(actionNames, strings.Join(wordsOf(c.name), "")) && c.different > 1 && c.different <= manyValues
 		})}
 	e := new(job.Events)
 	for i, to := range []*string{&e.User, &e.Item, &e.Time, &e.Action} {
@@ -166,7 +166,7 @@ func proposeEvents(ctx context.Context, t *preview.Table, o Options) (_ *Draft, 
 	d.data.Events, err = d.findEvents(columns, o.Columns)
 	if !o.Events {
 		label, _, candidates := guessLabel(columns)
-		labelled := label != nil && len(label.counts) > 1 || slices.ContainsFunc(candidates, (*column).flag)
+		labelled := label != nil && label.different > 1 || slices.ContainsFunc(candidates, (*column).flag)
 		if err != nil || labelled || d.data.Events.Time == "" && len(columns) > untimedColumns {
 			return nil, err == nil, nil
 		}

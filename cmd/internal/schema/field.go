@@ -71,9 +71,9 @@ func (f field) asNumber() field {
 func (f field) asCategory() field {
 	f.Type, f.Transform, f.Bins, f.unsure = "", "", 0, false
 	f.Forms, f.EdgeWeight = "", 0
-	f.why = fmt.Sprintf("%d different values", len(f.of.counts))
-	if f.of.numeric() && len(f.of.counts) > fewValues {
-		f.why = fmt.Sprintf("%d different numbers, taken as ids", len(f.of.counts))
+	f.why = fmt.Sprintf("%d different values", f.of.different)
+	if f.of.numeric() && f.of.different > fewValues {
+		f.why = fmt.Sprintf("%d different numbers, taken as ids", f.of.different)
 	}
 	return f
 }
@@ -97,7 +97,7 @@ func (f field) text(t string) string {
 func (d *Draft) category(f field) field {
 	f = f.asCategory()
 	f.Name, f.Column = d.freeName(f.Name+"_id"), f.of.name
-	f.why = fmt.Sprintf("the same column as %d categories, as single values may matter", len(f.of.counts))
+	f.why = fmt.Sprintf("the same column as %d categories, as single values may matter", f.of.different)
 	return f
 }
 
@@ -115,7 +115,7 @@ func (d *Draft) freeName(like string) string {
 // fieldsOf decides what becomes of a column. kind is what the user has said, or empty.
 func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 	f := field{Name: c.name, of: c, given: kind != ""}
-	different := len(c.counts)
+	different := c.different
 	switch {
 	case kind == typeDrop:
 		f = f.leave("by --type")
@@ -133,7 +133,7 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 		f = d.leaveUnread(f, c.unusable)
 	case different == 0:
 		f = f.leave("it has no values")
-	case different == 1 && c.present == len(c.texts):
+	case different == 1 && c.present == len(c.codes):
 		f = f.leave("it is always %s", c.values()[0])
 	case c.unreadable() != "":
 		f = d.leaveUnread(f, c.unreadable())
@@ -243,12 +243,12 @@ func (c *column) textField(f field) field {
 		f = f.asText()
 	case separator != "":
 		f = f.asList(separator)
-	case 2*len(c.counts) > c.present && len(c.counts) > rateValues && c.hint() != idHint && c.prose():
+	case 2*c.different > c.present && c.different > rateValues && c.hint() != idHint && c.prose():
 		f = f.asText()
 		f.free = true
 	case c.unique():
 		f = f.leave("a different value in nearly every record")
-	case c.bytes > 40*c.present && 2*len(c.counts) > c.present && c.failing(func(t string) bool { return !strings.Contains(t, " ") }) != "":
+	case c.bytes > 40*c.present && 2*c.different > c.present && c.failing(func(t string) bool { return !strings.Contains(t, " ") }) != "":
 		f = f.leave("free text")
 	default:
 		f = f.asCategory()
@@ -267,7 +267,7 @@ func (d *Draft) checkText(c *column) {
 		d.askOfUnread(c, strings.TrimPrefix(remark, quote(c.name)+" "))
 		return
 	}
-	if len(c.counts) <= fewValues || c.hint() == idHint {
+	if c.different <= fewValues || c.hint() == idHint {
 		return
 	}
 	var numbers, amounts, dates int

@@ -32,7 +32,7 @@ func (c *chooser) newValidation(members []candidate) *validation {
 	}
 	label := *c.label
 	label.column = c.s.withValidation(label.column)
-	all, n := &sample{rows: upTo(len(label.texts))}, len(c.s.rows)
+	all, n := &sample{rows: upTo(len(label.codes))}, len(c.s.rows)
 	ones := slices.Repeat([]float64{1}, len(all.rows))
 	targets, held := label.targets(all.rows, ones), label.targets(all.rows[n:], ones)
 	if len(targets) == 0 || len(held) == 0 {
@@ -62,8 +62,8 @@ func (c *chooser) newValidation(members []candidate) *validation {
 // withValidation returns a column with the records of the sample, and then those of the validation files.
 func (s *sample) withValidation(c *column) *column {
 	joined := *c
-	joined.texts = append(pick(c.texts, s.rows), s.valid[c.name].texts...)
-	joined.count()
+	texts := append(c.textsOf(s.rows), s.valid[c.name].textsOf(nil)...)
+	joined.setTexts(len(texts), func(r int) string { return texts[r] })
 	return &joined
 }
 
@@ -116,7 +116,7 @@ func (c *chooser) dropFleeting(made []field, crosses, members []candidate) {
 	}
 	effects, total := make([]effect, len(crosses)), effect{}
 	for k, cross := range crosses {
-		if e := v.try(cross, c.label.records <= int64(len(c.label.texts))); cross.rated {
+		if e := v.try(cross, c.label.records <= int64(len(c.label.codes))); cross.rated {
 			effects[k], total = e, effect{total.slope + e.slope, total.variance + e.variance, total.promised + e.promised}
 		}
 	}

@@ -24,7 +24,7 @@ func (d *Draft) findAmounts(columns []*column, types map[string]string, skip fun
 	}
 	for i, c := range columns {
 		kind := types[c.name]
-		wanted := kind == typeNumeric || kind == typeBoth || kind == "" && len(c.counts) > fewValues && c.hint() != idHint
+		wanted := kind == typeNumeric || kind == typeBoth || kind == "" && c.different > fewValues && c.hint() != idHint
 		if wanted && !c.numeric() && !skip(c) {
 			columns[i] = c.asAmounts(d.data.Decimal == ".")
 		}

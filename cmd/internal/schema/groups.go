@@ -16,7 +16,7 @@ import (
 func (c *column) graded() bool {
 	counts := c.called(outcomes) && c.mostlyZero()
 	classes := c.hint() == idHint || c.named(classWords...)
-	return c.numeric() && c.whole && len(c.counts) > 2 && c.min >= 0 && c.max <= eval.GradeMax && !counts && !classes
+	return c.numeric() && c.whole && c.different > 2 && c.min >= 0 && c.max <= eval.GradeMax && !counts && !classes
 }
 
 // asGrades returns the label of a column that is graded.
@@ -33,7 +33,7 @@ func (d *Draft) groupField(c *column, s *sample) field {
 		return f.leave("it names the logged lists")
 	case s.group != nil:
 		return f.leave(remedy, "whole groups are held out, so validation has only new values", quote(c.name))
-	case c.records > int64(len(c.texts)) && inRuns(c.codes):
+	case c.records > int64(len(c.codes)) && inRuns(c.codes):
 		return f.leave(remedy, "each group is in one place, as a request is", quote(c.name))
 	}
 	return f.asCategory()
@@ -44,7 +44,7 @@ const listMin, clicksMax = 4, 1.5
 
 // proposeListwise adds the listwise term for requests with about one click.
 func (d *Draft) proposeListwise(group *column) {
-	if group == nil || 50*group.present < 49*len(group.texts) || d.label.task.Type != model.Binary {
+	if group == nil || 50*group.present < 49*len(group.codes) || d.label.task.Type != model.Binary {
 		return
 	}
 	lists := len(slices.Compact(slices.Clone(group.codes)))
@@ -70,7 +70,7 @@ func (d *Draft) proposeListwise(group *column) {
 func (c *column) position(names ...string) bool {
 	words := wordsOf(c.name)
 	named := len(words) > 0 && slices.Contains(names, words[len(words)-1])
-	return named && c.numeric() && c.whole && len(c.counts) > 2 && c.firstPlace() != ""
+	return named && c.numeric() && c.whole && c.different > 2 && c.firstPlace() != ""
 }
 
 // firstPlace returns 0 or 1, whichever the positions begin with, or "". Rare and negative ones stand for an unknown place.
@@ -113,7 +113,7 @@ func (d *Draft) fixPosition(f field, group *column, s *sample) field {
 	switch {
 	case group != nil && places == len(group.distinct): // a property of the request
 	case c.position("position", "pos", "slot") && 10*places > 9*len(c.codes), display && c.position("position") && lead > leadSigmas:
-		if len(c.counts) <= rateValues {
+		if c.different <= rateValues {
 			f = f.asCategory()
 		}
 		f.ScoringValue, f.given, f.why = first, true, "where an item was shown; every item is scored as if it came first"

@@ -74,7 +74,7 @@ const closeFit = 0.85
 func (c *column) couldBeKey() bool { return c.present > 0 && !c.lists() && (c.whole || !c.numeric()) }
 
 // nearlyUnique allows a few repeated values, so that a table with a faulty key is refused, and not joined by another column.
-func (c *column) nearlyUnique() bool { return 10*len(c.counts) >= 9*len(c.texts) }
+func (c *column) nearlyUnique() bool { return 10*c.different >= 9*len(c.codes) }
 
 // matches reads all values of the table's columns that could be its key, because a sample of a large table would lack most keys.
 func (t keyedTable) matches(ctx context.Context, records []*column) (all []keyMatch, err error) {

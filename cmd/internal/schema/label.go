@@ -82,13 +82,13 @@ const byName = "by its name"
 func guessLabel(columns []*column) (found *column, why string, candidates []*column) {
 	having := func(test func(*column) bool) []*column {
 		return slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
-			return len(c.counts) < 2 && !(c.onlyPositives() && c.called(slices.Concat(labelNames, outcomes))) ||
+			return c.different < 2 && !(c.onlyPositives() && c.called(slices.Concat(labelNames, outcomes))) ||
 				strings.HasPrefix(c.name, request.AnsweredPrefix) || !test(c)
 		})
 	}
 	for _, name := range labelNames {
 		if all := having(func(c *column) bool {
-			return strings.EqualFold(c.name, name) && (name == labelNames[0] || len(c.counts) <= classesMax || c.numeric() && c == columns[len(columns)-1] && name != "y")
+			return strings.EqualFold(c.name, name) && (name == labelNames[0] || c.different <= classesMax || c.numeric() && c == columns[len(columns)-1] && name != "y")
 		}); len(all) == 1 {
 			return all[0], byName, nil
 		}
@@ -98,8 +98,8 @@ func guessLabel(columns []*column) (found *column, why string, candidates []*col
 	}
 	last := columns[len(columns)-1]
 	atEnd := func(c *column) bool { return c == columns[0] || c == last }
-	few := func(c *column) bool { return len(c.counts) <= classesMax }
-	two := func(c *column) bool { return len(c.counts) == 2 }
+	few := func(c *column) bool { return c.different <= classesMax }
+	two := func(c *column) bool { return c.different == 2 }
 
 	named := having(func(c *column) bool {
 		return c.called(outcomes) && (few(c) || c.mostlyZero()) || two(c) && c.called(maybeOutcomes) && atEnd(c) ||
@@ -109,11 +109,11 @@ func guessLabel(columns []*column) (found *column, why string, candidates []*col
 		return named[0], byName, nil
 	}
 	flags := having(func(c *column) bool { return c.flag() && !c.named(attributes...) })
-	rated := having(func(c *column) bool { return c.called(ratings) && c.numeric() && len(c.counts) <= gradesMax })
-	suggestive := having(func(c *column) bool { return len(c.counts) <= 5 && c.named(slices.Concat(outcomes, maybeOutcomes)...) })
+	rated := having(func(c *column) bool { return c.called(ratings) && c.numeric() && c.different <= gradesMax })
+	suggestive := having(func(c *column) bool { return c.different <= 5 && c.named(slices.Concat(outcomes, maybeOutcomes)...) })
 	// Tables usually end in their label, if they do not begin with it.
 	ending := having(func(c *column) bool {
-		return c == last && !c.named(attributes...) && (two(c) || len(c.counts) <= 5 && !c.numeric())
+		return c == last && !c.named(attributes...) && (two(c) || c.different <= 5 && !c.numeric())
 	})
 	switch {
 	case len(named) > 0:
@@ -150,7 +150,7 @@ func (c *column) flag() bool { return c.binary() || c.pairOf("n y", "no yes", "f
 
 // pairOf reports whether a column has two values, and these are one of the pairs.
 func (c *column) pairOf(pairs ...string) bool {
-	if len(c.counts) != 2 {
+	if c.different != 2 {
 		return false
 	}
 	v := strings.Fields(strings.ToLower(strings.Join(c.values(), " ")))
@@ -197,7 +197,7 @@ func newLabel(c *column, why, positive, kind string) (_ *label, err error) {
 	default:
 		l.positive, l.guessed = values[1], true
 	}
-	if dataset.Condition(l.positive) != nil && c.counts[l.positive] > 0 {
+	if dataset.Condition(l.positive) != nil && c.occurrences(l.positive) > 0 {
 		l.positive = "= " + l.positive
 	}
 	n, isPositive := 0, l.test()
@@ -236,7 +236,7 @@ func (c *column) bound() string {
 	slices.SortFunc(values, c.order)
 	above, best, from := c.present, c.present, ""
 	for i, v := range values[1:] {
-		above -= c.counts[values[i]]
+		above -= c.occurrences(values[i])
 		if off := max(2*above-c.present, c.present-2*above); off < best {
 			best, from = off, v
 		}
@@ -263,14 +263,14 @@ func some(all []string, most int) string {
 // checkLabel remarks on the records that lack a label, and on values that would spoil the task. With typed, the user has
 // vouched for the values by --type.
 func (d *Draft) checkLabel(l *label, typed bool) {
-	if lack := len(l.texts) - l.present; lack > 0 {
+	if lack := len(l.codes) - l.present; lack > 0 {
 		what := ""
 		if mark := cmp.Or(l.marks...); mark != "" {
 			if what = fmt.Sprintf(", as %.24q counts as missing", mark); !l.numeric() {
 				what += fmt.Sprintf(" (--type %s=categorical makes it a class)", quote(l.name))
 			}
 		}
-		found := fmt.Sprintf("%d of the %d records looked at have no label in %s%s", lack, len(l.texts), quote(l.name), what)
+		found := fmt.Sprintf("%d of the %d records looked at have no label in %s%s", lack, len(l.codes), quote(l.name), what)
 		if d.hasTasks() {
 			d.tell("%s; its task skips them", found)
 		} else {
@@ -292,8 +292,8 @@ func (d *Draft) checkLater(l *label, later *column, positive string) {
 	case later == nil:
 	case l.regression() && later.min < 0:
 		l.task.Loss = "" // only the squared loss takes negative labels
-	case l.task.Type == model.Binary && len(l.counts) == 2 && !l.numeric() && l.positive != "" && (l != d.label || positive == ""):
-		if t := later.failing(func(t string) bool { return l.counts[t] > 0 }); t != "" {
+	case l.task.Type == model.Binary && l.different == 2 && !l.numeric() && l.positive != "" && (l != d.label || positive == ""):
+		if t := later.failing(func(t string) bool { return l.occurrences(t) > 0 }); t != "" {
 			const third = "has the value %.40q only in validation. If it is a negative: --positive-label %s. If it is a class: %s"
 			d.askAbout(l.name, third, t, text.Shell(l.positive), typeFlag(l.name, typeCategorical))
 		}

@@ -50,9 +50,9 @@ const keysMax = 8
 // values that recur, because the records may have been joined beforehand.
 func (d *Draft) keysAmong(columns []*column) []*column {
 	ids := slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
-		return len(c.counts) <= manyValues || 10*len(c.counts) > 9*c.present || c.numeric() && c.hint() != idHint || c.isTime()
+		return c.different <= manyValues || 10*c.different > 9*c.present || c.numeric() && c.hint() != idHint || c.isTime()
 	})
-	slices.SortStableFunc(ids, func(a, b *column) int { return len(b.counts) - len(a.counts) })
+	slices.SortStableFunc(ids, func(a, b *column) int { return b.different - a.different })
 	ids = ids[:min(len(ids), keysMax)]
 	for _, t := range d.data.SideTables {
 		if key := columnNamed(columns, t.JoinedOn()); key != nil && !slices.Contains(ids, key) {
@@ -71,13 +71,13 @@ func forSearch(columns []*column) []*leak.Column {
 		switch {
 		case c.time || c.isTime():
 			one.Kind = leak.Time
-		case c.hint() == idHint && len(c.counts) > 2:
+		case c.hint() == idHint && c.different > 2:
 			one.Kind = leak.ID
 		case c.numeric():
 			one.Kind = leak.Number
 		}
 		if c.numeric() || one.Kind == leak.Time || c.isTimeOfDay() {
-			one.Amount = func(code int32) float64 { return c.amount(c.distinct[code]) }
+			one.Amount = func(code int32) float64 { return c.amountOf(int(code)) }
 		}
 		all[i] = one
 	})
@@ -98,8 +98,8 @@ func (l *label) forSearch() *leak.Label {
 		outcomes = leak.Coded{Codes: mapped(l.column, nil, func(t string) int32 { return int32(indicator(positive(t))) }), Values: 2}
 		texts = []string{"negative", "positive"}
 	}
-	for r, t := range l.texts {
-		if t == "" {
+	for r := range l.codes {
+		if !l.has(r) {
 			outcomes.Codes[r] = -1
 		}
 	}

@@ -45,7 +45,7 @@ type listed struct {
 }
 
 func (c *column) listed() (l listed) {
-	for _, t := range c.values()[:min(len(c.counts), listsParsed)] {
+	for _, t := range c.values()[:min(c.different, listsParsed)] {
 		l.looked++
 		n, _ := dataset.ParseTree(t)
 		if len(n.Items) == 0 || n.IsList() && !n.Items[0].Nested() {

@@ -92,7 +92,7 @@ func (d *Draft) guessOutcome(columns []*column, hasAction bool) (*outcome, error
 		return nil, nil
 	}
 	found := outcomeOf(c)
-	rated := c.called(ratings) && len(c.counts) > 2
+	rated := c.called(ratings) && c.different > 2
 	if found == nil || rated || found.guessed {
 		return nil, nil
 	}
@@ -111,7 +111,7 @@ func outcomeOf(c *column) *outcome {
 	values := c.values()
 	isChoice := func(text string) bool { return proposedWeight(text) == 1 && !slices.Contains(missing, text) }
 	switch yeses := count(values, isYes); {
-	case len(values) == 1 && yeses == 1 && c.present < len(c.texts): // as after a left join with the clicks
+	case len(values) == 1 && yeses == 1 && c.present < len(c.codes): // as after a left join with the clicks
 		return &outcome{column: c, positive: isYes}
 	case len(values) < 2 || len(values) > manyValues:
 		return nil
@@ -187,11 +187,11 @@ func (d *Draft) describeUnread(all []string, columns []*column) {
 
 // asFeedback says what it means that a label, a rating or a count is left out, and how to change that. It is empty for other columns, and for nil.
 func (c *column) asFeedback() string {
-	if c == nil || len(c.counts) < 2 {
+	if c == nil || c.different < 2 {
 		return ""
 	}
 	advice := "remove the other events from the files"
-	if c.numeric() && len(c.counts) <= manyValues {
+	if c.numeric() && c.different <= manyValues {
 		advice = fmt.Sprintf("add --label %s --positive-label %q", quote(c.name), c.bound())
 	}
 	switch {

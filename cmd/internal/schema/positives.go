@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -51,33 +52,28 @@ func (c *column) positiveOfTwo() string {
 
 // onlyPositives reports whether a label has a value only in its positive records, as after a left join with the clicks or their counts.
 func (c *column) onlyPositives() bool {
-	if len(c.counts) == 1 {
+	if c.different == 1 {
 		value := c.values()[0]
-		return c.present < len(c.texts) && !negates(value, "") && !(number(value) < 0)
+		return c.present < len(c.codes) && !negates(value, "") && !(number(value) < 0)
 	}
-	return c.numeric() && c.whole && c.min == 1 && 2*c.present < len(c.texts) && c.called(slices.Concat(outcomes, outcomeCounts))
+	return c.numeric() && c.whole && c.min == 1 && 2*c.present < len(c.codes) && c.called(slices.Concat(outcomes, outcomeCounts))
 }
 
 // fillNegatives gives the records without a label one that is negative.
 func (c *column) fillNegatives() {
-	for r, t := range c.texts {
-		if t == "" {
-			c.texts[r] = "0"
-		}
-	}
-	c.count()
+	c.setTexts(len(c.codes), func(r int) string { return cmp.Or(c.textOf(r), "0") })
 }
 
 // takeMissingForNegatives does so if the label has no other negatives.
 func (l *label) takeMissingForNegatives() {
-	if len(l.counts) == 2 && l.positive != "NA" { // as R writes a missing value
+	if l.different == 2 && l.positive != "NA" { // as R writes a missing value
 		l.markMissing([]string{"NA"})
 	}
 	switch {
 	case l.positive != "":
-		l.filled = l.present < len(l.texts) && l.every(l.test()) && !l.test()("0")
+		l.filled = l.present < len(l.codes) && l.every(l.test()) && !l.test()("0")
 	case !l.onlyPositives():
-	case len(l.counts) > 1:
+	case l.different > 1:
 		l.filled, l.positive = true, "> 0"
 	default:
 		l.filled, l.positive = true, l.values()[0]
@@ -90,7 +86,7 @@ func (l *label) takeMissingForNegatives() {
 // askOfPositives asks which labels are positive. Only a rating's upper half is a safe guess: 1 and 2 are yes and no in a survey, and
 // -1 may mean unknown.
 func (d *Draft) askOfPositives(l *label) {
-	if !l.guessed || len(l.counts) > 2 && l.min >= 0 {
+	if !l.guessed || l.different > 2 && l.min >= 0 {
 		return
 	}
 	classes := "To predict each value as a class: " + typeFlag(l.name, typeCategorical)

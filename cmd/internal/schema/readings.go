@@ -36,7 +36,7 @@ func (s *sample) gains(f field) (exact, bins float64) {
 // tryNumber returns a field of ids as a number if that predicts better. choose adds the ids again if single values matter too.
 func (d *Draft) tryNumber(f field, s *sample) []field {
 	c := f.of
-	if f.left || f.Type == typeNumeric || len(c.counts) <= fewValues {
+	if f.left || f.Type == typeNumeric || c.different <= fewValues {
 		return []field{f}
 	}
 	if _, trend := s.effects(c); !trend || c.numbersRecords() { // new records have other row numbers
@@ -62,7 +62,7 @@ func (c *column) isTimeOfDay() bool { return c.every(clockTime.MatchString) }
 
 // tryTimeOfDay returns the fields of such times. They stay categories too if single times matter, as those of a timetable do.
 func (d *Draft) tryTimeOfDay(f field, s *sample) []field {
-	if len(f.of.counts) <= rateValues || s.alone() == nil {
+	if f.of.different <= rateValues || s.alone() == nil {
 		return []field{f.asCategory()}
 	}
 	all := d.timeFields(f, s)
@@ -91,7 +91,7 @@ func (c *column) separator() string {
 				split++
 			}
 		}
-		if 5*with >= len(c.counts) && with >= 5 && 2*len(items) < with && 3*len(items) < split {
+		if 5*with >= c.different && with >= 5 && 2*len(items) < with && 3*len(items) < split {
 			return s
 		}
 	}
@@ -172,7 +172,7 @@ const (
 
 // tryLists returns the field as a list, if there is a separator with which that predicts better.
 func (f field) tryLists(s *sample) field {
-	if isCertain(f.Separator) || len(f.of.counts) <= fewValues || len(s.targets) == 0 {
+	if isCertain(f.Separator) || f.of.different <= fewValues || len(s.targets) == 0 {
 		return f
 	}
 	rivals := slices.DeleteFunc(f.of.separators(), func(separator string) bool {

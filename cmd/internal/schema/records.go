@@ -10,17 +10,17 @@ import (
 
 // keepRecords removes the records that fail a test from all columns.
 func keepRecords(columns []*column, keep func(record int) bool) {
-	n := len(columns[0].texts)
+	n := len(columns[0].codes)
 	rows := slices.DeleteFunc(upTo(n), func(r int) bool { return !keep(r) })
 	if len(rows) == n {
 		return
 	}
 	each(len(columns), func(i int) {
 		c := columns[i]
-		if c.texts, c.records = pick(c.texts, rows), c.records*int64(len(rows))/int64(n); c.marks != nil {
+		if c.records = c.records * int64(len(rows)) / int64(n); c.marks != nil {
 			c.marks = pick(c.marks, rows)
 		}
-		c.count()
+		c.setTexts(len(rows), func(r int) string { return c.textOf(rows[r]) })
 	})
 }
 
@@ -65,11 +65,11 @@ var totalWord = regexp.MustCompile(`(?i)^(grand )?(totals?|sum):?$`)
 // skipTotals finds a row of totals below or above a spreadsheet's records: it says so and has a column's largest number, or
 // it has the sum of a column.
 func (d *Draft) skipTotals(columns []*column, types map[string]string) {
-	n := len(columns[0].texts)
+	n := len(columns[0].codes)
 	for i, r := range []int{n - 1, 0} {
-		says := slices.ContainsFunc(columns, func(c *column) bool { return totalWord.MatchString(c.texts[r]) && c.counts[c.texts[r]] == 1 })
+		says := slices.ContainsFunc(columns, func(c *column) bool { return totalWord.MatchString(c.textOf(r)) && c.occurrences(c.textOf(r)) == 1 })
 		at := slices.IndexFunc(columns, func(c *column) bool {
-			if c.max <= 0 || number(c.texts[r]) != c.max || c.counts[c.texts[r]] > 1 {
+			if c.max <= 0 || number(c.textOf(r)) != c.max || c.occurrences(c.textOf(r)) > 1 {
 				return false
 			}
 			sum, terms := -c.max, 0
@@ -83,7 +83,7 @@ func (d *Draft) skipTotals(columns []*column, types map[string]string) {
 		if at >= 0 {
 			if c := columns[at]; types[c.name] == "" {
 				const totals = "has %s in the %s record, which looks like a row of totals. If it is one, remove it. If it is a record: %s"
-				d.askAbout(c.name, totals, c.texts[r], [...]string{"last", "first"}[i], typeFlag(c.name, typeNumeric))
+				d.askAbout(c.name, totals, c.textOf(r), [...]string{"last", "first"}[i], typeFlag(c.name, typeNumeric))
 			}
 			keepRecords(columns, func(record int) bool { return record != r })
 			return
@@ -109,10 +109,10 @@ func combined(n int, parts []coded) coded {
 // predict the label. Equal records are natural if their labels differ as those of any two do, or if the columns have so
 // few values that chance explains them.
 func (d *Draft) skipDuplicates(columns []*column, types map[string]string) {
-	n := len(columns[0].texts)
+	n := len(columns[0].codes)
 	var features, labels []coded
 	for _, c := range columns {
-		numbering := len(c.counts) == n && c.whole && !c.lists() && !c.isTime() // a copy may have an id of its own
+		numbering := c.different == n && c.whole && !c.lists() && !c.isTime() // a copy may have an id of its own
 		if d.isLabel(c) {
 			labels = append(labels, c.coded)
 		} else if !numbering && types[c.name] != typeDrop && c != columnNamed(columns, d.data.Weight) {

@@ -22,11 +22,12 @@ type sample struct {
 	valid map[string]*column
 	// constant is the result of the method alone.
 	constant *additive
-	// These keep the results of the methods categories, codedNumbers, column.levels and effects.
-	coded    memo[reading, coded]
-	amounts  memo[*column, codedNumbers]
-	levels   memo[*column, levels]
-	effectOf memo[*column, effects]
+	// These keep the results of the methods valuesOf, categories, codedNumbers, column.levels and effects.
+	columnValues memo[*column, sampled]
+	coded        memo[reading, coded]
+	amounts      memo[*column, codedNumbers]
+	levels       memo[*column, levels]
+	effectOf     memo[*column, effects]
 }
 
 func (s *sample) clockName() string {
@@ -37,7 +38,7 @@ func (s *sample) clockName() string {
 }
 
 // partial reports whether the files have far more records than a column.
-func (s *sample) partial(c *column) bool { return s.records > 2*int64(len(c.texts)) }
+func (s *sample) partial(c *column) bool { return s.records > 2*int64(len(c.codes)) }
 
 // reading is what the categories of a field depend on.
 type reading struct {
@@ -45,23 +46,39 @@ type reading struct {
 	part, timeFormat string
 }
 
+// sampled is a column in the records of a sample. Its values are coded in the order in which they first occur.
+type sampled struct {
+	coded
+	// inColumn has the column's code of each value.
+	inColumn []int
+}
+
+// valuesOf returns a column in the records of the sample. The caller must not change the result.
+func (s *sample) valuesOf(c *column) sampled {
+	return s.columnValues.get(c, func() sampled {
+		values := sampled{coded: c.at(s.rows)}
+		values.inColumn = make([]int, values.values)
+		for i, code := range values.codes {
+			values.inColumn[code] = int(c.codes[s.rows[i]])
+		}
+		return values
+	})
+}
+
 // categories codes the values of a field that reads a column, in the order in which they first occur. The caller must
 // not change the result.
 func (s *sample) categories(f field) coded {
 	c := f.of
 	return s.coded.get(reading{c, f.Part, f.TimeFormat}, func() coded {
-		codes := pick(c.codes, s.rows)
+		own := s.valuesOf(c)
 		merges := func(t string) bool {
 			read := f.text(t)
-			return read != t && (f.Part != "" || read == "" || c.counts[read] > 0)
+			return read != t && (f.Part != "" || read == "" || c.occurrences(read) > 0)
 		}
-		if slices.ContainsFunc(c.distinct, merges) {
-			values := codedBy(len(c.distinct), func(i int) string { return f.text(c.distinct[i]) })
-			for i, code := range codes {
-				codes[i] = values.codes[code]
-			}
+		if !slices.ContainsFunc(c.distinct, merges) {
+			return own.coded
 		}
-		return recoded(codes, len(c.distinct))
+		return own.through(codedBy(own.values, func(i int) string { return f.text(c.distinct[own.inColumn[i]]) }))
 	})
 }
 
@@ -121,7 +138,7 @@ const unknownMax = 0.9
 // many are known as the sample knows.
 func (s *sample) unknown(f field, later []string) float64 {
 	values := s.categories(f)
-	times := max(1, float64(s.records)/float64(len(f.of.texts)))
+	times := max(1, float64(s.records)/float64(len(f.of.codes)))
 	switch {
 	case len(s.rows) < enough:
 		return 0
@@ -143,7 +160,7 @@ func (s *sample) unknown(f field, later []string) float64 {
 	known, next := 0, int32(0)
 	for i, code := range values.codes {
 		if code == next { // the first record with this value
-			known += counts[f.text(f.of.texts[s.rows[i]])]
+			known += counts[f.text(f.of.textOf(s.rows[i]))]
 			next++
 			if times*float64(known) >= float64(len(later)) {
 				break
@@ -157,7 +174,7 @@ func (s *sample) unknown(f field, later []string) float64 {
 func (s *sample) mostlyKnown(f field, later []string, times float64) bool {
 	first := map[string]bool{}
 	for _, r := range s.rows[:min(len(s.rows), 1024)] {
-		first[f.text(f.of.texts[r])] = true
+		first[f.text(f.of.textOf(r))] = true
 	}
 	known := 0
 	for _, t := range later {

@@ -22,7 +22,7 @@ func (f field) events() (lists [][]string, counts map[string]int) {
 		return nil, nil
 	}
 	counts = map[string]int{}
-	for _, t := range f.of.texts[:min(len(f.of.texts), 10*enough)] {
+	for _, t := range f.of.textsOf(upTo(min(len(f.of.codes), 10*enough))) {
 		items, _ := dataset.ListItems(t)
 		if f.Separator != "" && t != "" {
 			items = strings.Split(t, f.Separator)
@@ -78,9 +78,9 @@ func (d *Draft) candidateOf(list field, counts map[string]int) (name string) {
 		}
 		both := 0
 		for v := range counts {
-			both += min(f.of.counts[v], 1)
+			both += min(f.of.occurrences(v), 1)
 		}
-		alike := float64(both) / float64(max(len(counts), len(f.of.counts)))
+		alike := float64(both) / float64(max(len(counts), f.of.different))
 		if 10*both > len(counts) && strings.Contains(strings.ToLower(list.Name), strings.TrimSuffix(strings.ToLower(f.of.name), "_id")) {
 			alike++
 		}

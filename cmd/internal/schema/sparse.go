@@ -52,7 +52,7 @@ func lookSparse(ctx context.Context, o Options) (*Draft, error) {
 	}
 	if l.task.Type != model.Binary {
 		l.task.Name = labels.name
-		if !l.grades && labels.whole && len(labels.counts) <= manyValues {
+		if !l.grades && labels.whole && labels.different <= manyValues {
 			d.warn("the labels are taken for numbers; if they are classes, store the records as a table, or choose the positives with --positive-label")
 		}
 		return d, nil
@@ -72,7 +72,7 @@ func lookSparse(ctx context.Context, o Options) (*Draft, error) {
 func sparseLabel(c *column, o Options) (*label, error) {
 	const why = "in front of each line"
 	switch {
-	case o.Positive != "" || len(c.counts) <= 2:
+	case o.Positive != "" || c.different <= 2:
 		return newLabel(c, why, o.Positive, "")
 	case o.Data.Group != "" && c.graded():
 		return c.asGrades(why), nil
@@ -92,7 +92,7 @@ func (d *Draft) unpackSparse(features *column) error {
 	}
 	bags := d.fields
 	d.fields, d.taken = nil, map[string]bool{}
-	s := &sample{rows: upTo(len(features.texts)), records: features.records}
+	s := &sample{rows: upTo(len(features.codes)), records: features.records}
 	without := map[string][]string{}
 	for _, c := range features.unpack(h, func(key string) string { return "f" + strings.ReplaceAll(key, ":", "_") }) {
 		if s.targets == nil {

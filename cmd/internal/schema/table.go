@@ -54,13 +54,13 @@ func (c *column) onTheDayOf(clock *column) bool {
 	}
 	format, clockFormat := c.timeFormat(), clock.timeFormat()
 	near := 0
-	for r, text := range c.texts {
+	for r, text := range c.textsOf(nil) {
 		day, ok := dataset.ParseTime(text, format, "")
-		if at, dated := dataset.ParseTime(clock.texts[r], clockFormat, ""); ok && dated && at.Sub(day).Abs() < 48*time.Hour {
+		if at, dated := dataset.ParseTime(clock.textOf(r), clockFormat, ""); ok && dated && at.Sub(day).Abs() < 48*time.Hour {
 			near++
 		}
 	}
-	return 2*near > len(c.texts)
+	return 2*near > len(c.codes)
 }
 
 // partialNamed bounds the remarks on columns that come and go.
@@ -113,10 +113,10 @@ func lifetime(p preview.PartialColumn, c, clock *column) string {
 // record lies beyond it.
 func spanOf(c, clock *column) (since, until string) {
 	var with, without []string
-	for r, at := range clock.texts {
+	for r, at := range clock.textsOf(nil) {
 		switch {
 		case at == "":
-		case c.texts[r] != "":
+		case c.has(r):
 			with = append(with, at)
 		default:
 			without = append(without, at)

@@ -24,7 +24,7 @@ func (l *label) targets(rows []int, weights []float64) (all []*target) {
 		t := &target{of: l, number: l.regression(), y: make([]float32, len(rows)), weight: make([]float32, len(rows))}
 		values := mapped(l.column, rows, value)
 		for i, r := range rows {
-			if l.texts[r] != "" {
+			if l.has(r) {
 				t.y[i], t.weight[i] = float32(values[i]), float32(weights[r])
 			}
 		}

@@ -13,7 +13,7 @@ const gradesMax = 2*classesMax + 1
 
 // typeOf returns the type of task for a label. kind is what --type says of its column.
 func (c *column) typeOf(kind, positive string) (string, error) {
-	switch different := len(c.counts); {
+	switch different := c.different; {
 	case kind != "" && (positive != "" || kind != typeNumeric && kind != typeCategorical):
 		return "", fmt.Errorf("--type names the label %q, which can only be numeric (regression) or categorical (multiclass), without --positive-label", c.name)
 	case kind == typeNumeric && !c.numeric():
@@ -24,7 +24,7 @@ func (c *column) typeOf(kind, positive string) (string, error) {
 	case different > model.ClassesMax || c.unique():
 		return "", fmt.Errorf("the label %q has %d different texts (%s), which are too many classes: name the positive one with --positive-label, or another column with --label",
 			c.name, different, c.examples())
-	case kind == typeCategorical || c.counts["None"] > 0 || different > 2 && (!c.numeric() || c.classCodes()):
+	case kind == typeCategorical || c.occurrences("None") > 0 || different > 2 && (!c.numeric() || c.classCodes()):
 		return model.Multiclass, nil
 	}
 	return model.Binary, nil
@@ -33,8 +33,8 @@ func (c *column) typeOf(kind, positive string) (string, error) {
 // classCodes reports whether whole numbers name classes. The column's name may say so. Under a neutral name such as target,
 // they do if they run from 0 without a gap: ratings begin at 1, and counts are mostly 0.
 func (c *column) classCodes() bool {
-	encoded := c.min == 0 && int(c.max) < min(len(c.counts), gradesMax) && !c.mostlyZero() && c.called(labelNames)
-	return c.whole && len(c.counts) <= model.ClassesMax && (encoded || c.hint() == idHint || c.hint() == noHint && c.named(classWords...))
+	encoded := c.min == 0 && int(c.max) < min(c.different, gradesMax) && !c.mostlyZero() && c.called(labelNames)
+	return c.whole && c.different <= model.ClassesMax && (encoded || c.hint() == idHint || c.hint() == noHint && c.named(classWords...))
 }
 
 var classWords = []string{"class", "species", "variety", "kind", "digit", "cluster", "segment", "genre", "topic"}
@@ -104,8 +104,8 @@ func (l *label) dispersion() float64 {
 	for _, t := range l.distinct {
 		if t != "" {
 			x := number(t)
-			sum += float64(float64(l.counts[t]) * x)
-			squares += float64(float64(l.counts[t]) * x * x)
+			sum += float64(float64(l.occurrences(t)) * x)
+			squares += float64(float64(l.occurrences(t)) * x * x)
 		}
 	}
 	return max(1, float64(float64(l.present)*squares/sum/sum)-1)
@@ -148,7 +148,7 @@ func (l *label) summary() []string {
 	if l.guessed {
 		lines = append(lines, "which labels are positive is a guess; --positive-label names others")
 	}
-	if l.guessed && len(l.counts) > 2 {
+	if l.guessed && l.different > 2 {
 		lines = append(lines, fmt.Sprintf("to predict the number itself, add --type %s=numeric; for classes, =categorical", quote(l.name)))
 	}
 	return lines

@@ -24,7 +24,7 @@ func (c *column) isTime() bool {
 		return false
 	}
 	if c.timeFormat() != "" {
-		return named || c.named("day", "hour", "dt", "ds") || len(c.counts) > 40 && c.min >= 1e7 // that many numbers are no dates by chance
+		return named || c.named("day", "hour", "dt", "ds") || c.different > 40 && c.min >= 1e7 // that many numbers are no dates by chance
 	}
 	// Without a name that says so, numbers are times from 1998 on; before 1973 none are.
 	since := 9e8
@@ -33,7 +33,7 @@ func (c *column) isTime() bool {
 	}
 	for _, unit := range []float64{1, 1e3, 1e6, 1e9} {
 		if c.nearlyAll(func(t string) bool { return number(t) > since*unit && number(t) < 3e9*unit }) {
-			return named || len(c.counts) > manyValues && c.runsLikeTime(unit)
+			return named || c.different > manyValues && c.runsLikeTime(unit)
 		}
 	}
 	return false
@@ -45,7 +45,7 @@ func (c *column) runsLikeTime(second float64) bool {
 	times := mapped(c, nil, number)
 	sorted := slices.DeleteFunc(slices.Sorted(slices.Values(times)), math.IsNaN)
 	span := (sorted[len(sorted)*49/50] - sorted[len(sorted)/50]) / second
-	seldomRecur := 2*len(c.counts) > c.present
+	seldomRecur := 2*c.different > c.present
 	inOrder := (&clock{seconds: times}).sorted()
 	return inOrder && (seldomRecur || span < years) || seldomRecur && span < years ||
 		c.nearlyAll(func(t string) bool { return math.Mod(number(t), 60*second) == 0 })
@@ -216,7 +216,7 @@ func (d *Draft) holdOut(columns []*column, clock *column, records int64) (byTime
 	}
 	if h.Group = d.data.Group; h.Group != "" {
 		d.holdout = "at random, in whole groups of " + quote(h.Group)
-		if n := len(columnNamed(columns, h.Group).counts); n < 50 {
+		if n := columnNamed(columns, h.Group).different; n < 50 {
 			d.warn("%s has only %d groups, so a held-out split may be empty or unreliable; raise the shares of holdout, or pass --valid and --test", quote(h.Group), n)
 		}
 	}
@@ -243,7 +243,7 @@ func (c *column) newest(share float64, test bool) (valid, last string, ok bool) 
 	if c.present == 0 {
 		return "", "", false
 	}
-	times := slices.DeleteFunc(slices.Clone(c.texts), func(t string) bool { return t == "" })
+	times := slices.DeleteFunc(c.textsOf(nil), func(t string) bool { return t == "" })
 	slices.SortFunc(times, c.order)
 	parts := int(math.Round(share * perMillion))
 	valid = times[len(times)*(perMillion-parts)/perMillion]

@@ -47,10 +47,10 @@ func (d *Draft) skipWeightless(columns []*column) error {
 	if c.failing(func(t string) bool { return weightOf(t) == 0 }) == "" {
 		return fmt.Errorf("--weight: column %q has no weight above 0 in the records looked at", c.name)
 	}
-	if lack := len(c.texts) - c.present; lack > 0 {
-		d.warn("%d of the %d records looked at have no weight; give them one, or set max_bad_records", lack, len(c.texts))
+	if lack := len(c.codes) - c.present; lack > 0 {
+		d.warn("%d of the %d records looked at have no weight; give them one, or set max_bad_records", lack, len(c.codes))
 	}
-	keepRecords(columns, func(r int) bool { return weightOf(c.texts[r]) > 0 })
+	keepRecords(columns, func(r int) bool { return weightOf(c.textOf(r)) > 0 })
 	return nil
 }
 
@@ -66,7 +66,7 @@ func (d *Draft) weights(columns []*column) []float64 {
 	if c := columnNamed(columns, d.data.Weight); c != nil && c.numeric() {
 		return mapped(c, nil, func(t string) float64 { return number(t) / c.max })
 	}
-	return slices.Repeat([]float64{1}, len(columns[0].texts))
+	return slices.Repeat([]float64{1}, len(columns[0].codes))
 }
 
 var (
@@ -81,7 +81,7 @@ func likeWeights(columns []*column, types map[string]string) []*column {
 	return slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
 		words := wordsOf(c.name)
 		named := weightName.MatchString(strings.Join(words, " ")) && !strings.ContainsAny(c.name, "0123456789") && (len(words) > 1 || !measured)
-		return !named || types[c.name] != "" || !c.numeric() || c.min < 0 || len(c.counts) < 2
+		return !named || types[c.name] != "" || !c.numeric() || c.min < 0 || c.different < 2
 	})
 }
 
@@ -91,7 +91,7 @@ func (d *Draft) takeWeight(columns []*column, o Options) {
 	sure := slices.DeleteFunc(likeWeights(columns, o.Types), func(c *column) bool {
 		return slices.Contains(taken, c.name) || !sureWeightName.MatchString(strings.Join(wordsOf(c.name), " "))
 	})
-	if d.data.Weight == "" && len(sure) == 1 && sure[0].present == len(sure[0].texts) {
+	if d.data.Weight == "" && len(sure) == 1 && sure[0].present == len(sure[0].codes) {
 		d.data.Weight = sure[0].name
 	}
 }

@@ -4,13 +4,15 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/fathom-train/fathom/compute/radix"
 )
 
 // level is one value of a column of numbers, with the records that have it.
 type level struct {
 	value float64
 	n     int
-	code  int // in the column
+	code  int // in sample.valuesOf
 }
 
 // levels are in ascending order.
@@ -18,13 +20,18 @@ type levels []level
 
 func (c *column) levels(s *sample) levels {
 	return s.levels.get(c, func() levels {
-		all := make(levels, 0, len(c.distinct))
-		for code, n := range (coded{pick(c.codes, s.rows), len(c.distinct)}).sizes() {
-			if t := c.distinct[code]; t != "" && n > 0 {
-				all = append(all, level{number(t), n, code})
+		values := s.valuesOf(c)
+		order := make([]radix.Entry, 0, values.values)
+		for i, code := range values.inColumn {
+			if c.distinct[code] != "" {
+				order = append(order, radix.Entry{Key: radix.Of64(c.parsed[code]), Place: int32(i)})
 			}
 		}
-		slices.SortFunc(all, func(a, b level) int { return cmp.Or(cmp.Compare(a.value, b.value), a.code-b.code) })
+		radix.Sort(order)
+		all, sizes := make(levels, len(order)), values.sizes()
+		for i, e := range order {
+			all[i] = level{c.parsed[values.inColumn[e.Place]], sizes[e.Place], int(e.Place)}
+		}
 		return all
 	})
 }
@@ -131,7 +138,7 @@ func (s *sample) effects(c *column) (own, trend bool) {
 		ls := c.levels(s)
 		for _, t := range s.targets {
 			ordered := make([]tally, 0, len(ls))
-			all := t.tallies(coded{pick(c.codes, s.rows), len(c.distinct)})
+			all := t.tallies(s.valuesOf(c).coded)
 			for _, l := range ls {
 				if all[l.code].n > 0 {
 					ordered = append(ordered, all[l.code])
@@ -223,25 +230,25 @@ func (s *sample) countsOfID(c *column) bool {
 		return false
 	}
 	return slices.ContainsFunc(s.columns, func(id *column) bool {
-		return len(id.counts) > len(c.counts) && (!id.numeric() || id.whole) && c.determinedBy(id)
+		return id.different > c.different && (!id.numeric() || id.whole) && c.determinedBy(id)
 	})
 }
 
 // numbersRecords reports whether each record has a number of its own, and these were dealt out in turn.
 func (c *column) numbersRecords() bool {
-	distinct := c.unique() || c.present < enough && len(c.counts) == c.present && c.hint() == idHint
-	return distinct && (c.max-c.min < 2*float64(c.records) && c.min >= 0 && len(c.counts) == c.present || c.ascending())
+	distinct := c.unique() || c.present < enough && c.different == c.present && c.hint() == idHint
+	return distinct && (c.max-c.min < 2*float64(c.records) && c.min >= 0 && c.different == c.present || c.ascending())
 }
 
 // ascending reports whether the records are nearly in the order of the column.
 func (c *column) ascending() bool {
 	falls := 0
-	for i := 1; i < len(c.texts); i++ {
-		if number(c.texts[i]) < number(c.texts[i-1]) {
+	for i := 1; i < len(c.codes); i++ {
+		if c.parsed[c.codes[i]] < c.parsed[c.codes[i-1]] {
 			falls++
 		}
 	}
-	return 100*falls < len(c.texts)
+	return 100*falls < len(c.codes)
 }
 
 // jagged reports whether a label goes up and down between many bins of whole numbers that become rarer from the first one on.

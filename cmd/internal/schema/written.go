@@ -23,7 +23,7 @@ func (c *column) nearlyAll(test func(string) bool) bool {
 			return false
 		}
 	}
-	return len(c.counts) > 0
+	return c.different > 0
 }
 
 // every reports whether a column has values, and all of them pass a test.
@@ -33,7 +33,7 @@ func (c *column) every(test func(string) bool) bool {
 			return false
 		}
 	}
-	return len(c.counts) > 0
+	return c.different > 0
 }
 
 // rewritten returns the column with other texts for its values.
