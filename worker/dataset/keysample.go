@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"cmp"
+	"math/bits"
 	"slices"
 
 	"github.com/fathom-train/fathom/shard"
@@ -26,7 +27,7 @@ type keySample struct {
 // covers reports whether the sample remembers keys like k.
 func (s *keySample) covers(k shard.Key) bool { return covered(k, s.level) }
 
-func covered(k shard.Key, level int) bool { return uint64(k)&(1<<level-1) == 0 }
+func covered(k shard.Key, level int) bool { return uint64(k)&(1<<(level&63)-1) == 0 }
 
 // raise forgets the keys that a sample of a level has not.
 func (s *keySample) raise(level int) {
@@ -41,7 +42,7 @@ func (s *keySample) add(k shard.Key) {
 		return
 	}
 	if 2*s.size > len(s.slots) || len(s.slots) == 0 { // so a full sample thins out before it doubles
-		s.rebuild(max(64, 2*len(s.slots)))
+		s.rebuild(s.grownSlots())
 	}
 	at := s.find(k)
 	if s.slots[at] != 0 {
@@ -53,58 +54,102 @@ func (s *keySample) add(k shard.Key) {
 	}
 }
 
+// grownSlots returns the size of the next table. Few large steps move fewer keys, and the last one ends at the size of a full sample.
+func (s *keySample) grownSlots() int {
+	full := 2 << bits.Len(uint(cmp.Or(s.limit, sampledMax)-1))
+	return min(max(64, 8*len(s.slots)), full)
+}
+
 // addAll adds keys, most of which are there already. Their first slots are read side by side, not one after the other.
 func (s *keySample) addAll(keys []shard.Key) {
-	var left [256]shard.Key
+	if len(s.slots) == 0 {
+		s.rebuild(s.grownSlots())
+	}
+	var left, found [256]shard.Key
 	for some := range slices.Chunk(keys, len(left)) {
-		if len(s.slots) == 0 {
-			s.rebuild(64)
+		some = keepCovered(left[:], some, s.level)
+		for i, k := range some {
+			found[i] = s.slots[s.home(k)]
 		}
-		n, slots := 0, s.slots
-		for _, k := range some {
-			if !s.covers(k) {
-				continue
-			}
-			left[n] = k
-			if slots[int(uint64(k)>>32)&(len(slots)-1)] != max(k, 1) { // compiled without a branch
+		n := 0
+		for i, k := range some {
+			if some[n] = k; found[i] != max(k, 1) { // compiled without a branch
 				n++
 			}
 		}
-		for _, k := range left[:n] {
+		for _, k := range some[:n] {
 			s.add(k)
 		}
 	}
 }
 
-// find returns the slot of a key, which may be free. The high bits choose it: the low ones
-// are all 0 in a large sample.
+// keepCovered copies the keys that a sample of a level has to some room, and returns them.
+func keepCovered(room, keys []shard.Key, level int) []shard.Key {
+	n := 0
+	for _, k := range keys {
+		if room[n] = k; covered(k, level) { // compiled without a branch
+			n++
+		}
+	}
+	return room[:n]
+}
+
+// home returns the first slot in which a key may be. The high bits choose it: the low ones are all 0 in a large sample.
+func (s *keySample) home(k shard.Key) int { return int(uint64(k)>>32) & (len(s.slots) - 1) }
+
+// find returns the slot of a key, which may be free.
 func (s *keySample) find(k shard.Key) int {
 	k = max(k, 1)
-	for i := int(uint64(k)>>32) & (len(s.slots) - 1); ; i = (i + 1) & (len(s.slots) - 1) {
+	for i := s.home(k); ; i = (i + 1) & (len(s.slots) - 1) {
 		if s.slots[i] == 0 || s.slots[i] == k {
 			return i
 		}
 	}
 }
 
-// rebuild moves the keys that the sample covers to a new table.
+// rebuild enters the keys that the sample covers anew, in a table of so many slots.
 func (s *keySample) rebuild(slots int) {
-	old := s.slots
-	s.slots, s.size = make([]shard.Key, slots), 0
-	clear(s.slots) // a new page that is read before it is written takes two page faults
-	for _, k := range old {
-		if k != 0 && s.covers(k) {
-			s.slots[s.find(k)] = k
-			s.size++
+	kept := keepCovered(s.slots, withoutFree(s.slots), s.level)
+	if slots == len(s.slots) {
+		kept = slices.Clone(kept)
+	} else {
+		s.slots = make([]shard.Key, slots)
+	}
+	clear(s.slots) // also a new page, which takes two page faults if it is read before it is written
+	for _, k := range kept {
+		s.slots[s.find(k)] = k
+	}
+	s.size = len(kept)
+}
+
+// withoutFree moves the keys of some slots to their start, and returns them.
+func withoutFree(slots []shard.Key) []shard.Key {
+	n := 0
+	for _, k := range slots {
+		if slots[n] = k; k != 0 { // compiled without a branch
+			n++
 		}
 	}
+	return slots[:n]
+}
+
+// compare counts the occurrences of the values that the sample covers, and of those among them that it does not have.
+func (s *keySample) compare(values unitValues) (of, lack int64) {
+	for i, k := range values.keys {
+		if times := int64(values.times[i]); s.covers(k) {
+			if of += times; !s.has(k) {
+				lack += times
+			}
+		}
+	}
+	return of, lack
 }
 
 func (s *keySample) has(k shard.Key) bool { return s.size > 0 && s.slots[s.find(k)] != 0 }
 
 // keys returns those that the sample has.
 func (s *keySample) keys() []shard.Key {
-	return slices.DeleteFunc(slices.Clone(s.slots), func(k shard.Key) bool { return k == 0 })
+	return withoutFree(slices.Clone(s.slots))
 }
 
 // distinct estimates the number of different keys, to about one per cent; exact

@@ -2,7 +2,7 @@ package dataset
 
 import (
 	"fmt"
-	"iter"
+	"math"
 	"slices"
 	"sync"
 
@@ -38,15 +38,15 @@ func newNumberSummary(s *schema.Schema) *numberSummary {
 		Classes: make([]derive.Sums, len(s.Tasks)), Labels: slices.Repeat([]derive.Histogram{{Limit: histogramMin}}, len(s.Tasks))}
 }
 
-// present yields the rows that have a number in a column of a block's matrix, and the numbers.
-func present(b *block.Block, matrix []float32, column int, onlyNegatives bool) iter.Seq2[int, float32] {
-	return func(yield func(int, float32) bool) {
-		for r, width := 0, len(matrix)/max(1, b.Rows); r < b.Rows; r++ {
-			if x := matrix[r*width+column]; x == x && (!onlyNegatives || b.Labels[r] == block.LabelNegative) && !yield(r, x) {
-				return
-			}
+// present returns a column of a block's matrix, with NaN for the rows that do not count.
+func present(b *block.Block, matrix []float32, column int, onlyNegatives bool) []float32 {
+	numbers, width := make([]float32, b.Rows), len(matrix)/max(1, b.Rows)
+	for r := range numbers {
+		if numbers[r] = matrix[r*width+column]; onlyNegatives && b.Labels[r] != block.LabelNegative {
+			numbers[r] = float32(math.NaN())
 		}
 	}
+	return numbers
 }
 
 func (s *numberSummary) add(split string, b *block.Block) {
@@ -67,7 +67,9 @@ func (s *numberSummary) add(split string, b *block.Block) {
 		}
 		if classes, of := make([]float64, len(t.Classes)), (Batch{Samples: b.Samples}); len(classes) > 0 {
 			for r, y := range labels {
-				classes[int(y)] += float64(of.Weight(r))
+				if y == y {
+					classes[int(y)] += float64(of.Weight(r))
+				}
 			}
 			s.Classes[k].Add(classes...)
 		}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto/job"
-	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
@@ -49,15 +48,14 @@ func newSummaries(fields []job.Field) map[string]*summary {
 	return all
 }
 
-// summarize adds the numbers that a block has in column at.
-func (f *fieldVocabulary) summarize(b *block.Block, at int) {
-	s := f.summary
+// add takes in the number of each row of a block, or NaN. weights are those of the rows, or nil.
+func (s *summary) add(numbers, weights []float32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if numbers := b.Numbers(at, f.Hash.Value()); s.Histogram != nil {
-		s.Histogram.AddBlock(numbers, b.Samples)
+	if s.Histogram != nil {
+		s.Histogram.AddBlock(numbers, weights)
 	} else {
-		s.Moments.AddBlock(numbers, b.Samples)
+		s.Moments.AddBlock(numbers, weights)
 	}
 }
 

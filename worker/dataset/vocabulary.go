@@ -101,20 +101,62 @@ func (v *vocabulary) add(split string, b *block.Block) {
 	}
 }
 
+// unitValues are the values that a unit has in one field.
+type unitValues struct {
+	keys []shard.Key
+	// times has the occurrences of each key.
+	times []int32
+}
+
+// blockRoom is the memory in which addBlock reads a block.
+type blockRoom struct {
+	// times is that of block.Block.Times. listed has a field of a block without an index.
+	times   []int32
+	listed  unitValues
+	numbers []float32
+}
+
+var blockRooms = sync.Pool{New: func() any { return new(blockRoom) }}
+
+// valuesOf returns those of field at. Only a block without an index has keys more than once. The next call may replace the result.
+func (room *blockRoom) valuesOf(b *block.Block, at int) unitValues {
+	if b.Index != nil {
+		return unitValues{b.Different(at), room.times[b.First[at]:b.First[at+1]]}
+	}
+	all := &room.listed
+	all.keys = all.keys[:0]
+	for r := range b.Rows {
+		lo, hi := b.Span(r, at)
+		for _, k := range b.Keys[lo:hi] {
+			all.keys = append(all.keys, k)
+		}
+	}
+	for len(all.times) < len(all.keys) {
+		all.times = append(all.times, 1)
+	}
+	return unitValues{all.keys, all.times[:len(all.keys)]}
+}
+
 func addBlock(fields []fieldVocabulary, split string, b *block.Block) {
+	room := blockRooms.Get().(*blockRoom)
+	defer blockRooms.Put(room)
+	if b.Index != nil {
+		room.times = b.Times(room.times)
+	}
 	for i := range fields {
-		f := &fields[i]
+		f, values := &fields[i], room.valuesOf(b, i)
 		if b.Weights != nil && (f.Numeric || !f.Sequence) {
 			f.measure(b, i)
 		}
-		if split == schema.SplitNames[0] {
-			f.words.learn(b, i, !f.Numeric)
-			f.count(b, i)
-			if f.summary != nil {
-				f.summarize(b, i)
-			}
-		} else {
-			f.compare(split, b, i)
+		if split != schema.SplitNames[0] {
+			f.compare(split, values)
+			continue
+		}
+		f.words.learn(values, !f.Numeric)
+		f.count(b, i, values)
+		if f.summary != nil {
+			room.numbers = b.Numbers(room.numbers[:0], i, f.Hash.Value())
+			f.summary.add(room.numbers, b.Samples)
 		}
 	}
 }
@@ -141,7 +183,7 @@ func (f *fieldVocabulary) measure(b *block.Block, at int) {
 }
 
 // count counts the training records of a unit that have no value of the field.
-func (f *fieldVocabulary) count(b *block.Block, at int) {
+func (f *fieldVocabulary) count(b *block.Block, at int, values unitValues) {
 	none, missing, several := f.Hash.Missing(), 0, false
 	if b.Index == nil {
 		for r := range b.Rows {
@@ -153,12 +195,8 @@ func (f *fieldVocabulary) count(b *block.Block, at int) {
 		}
 	} else {
 		several = slices.Contains(b.Weighted, int32(at))
-		if index := slices.Index(b.Different(at), none); index >= 0 {
-			for i := at; i < len(b.Index); i += b.Fields {
-				if int(b.Index[i]) == index {
-					missing++
-				}
-			}
+		if place := slices.Index(values.keys, none); place >= 0 {
+			missing = int(values.times[place])
 		}
 	}
 	f.mu.Lock()
@@ -166,53 +204,30 @@ func (f *fieldVocabulary) count(b *block.Block, at int) {
 	f.records, f.missing, f.several = f.records+int64(b.Rows), f.missing+int64(missing), f.several || several && !f.Numeric
 }
 
-// learn adds the values of column at of a unit. With count, it also counts their occurrences.
-func (w *words) learn(b *block.Block, at int, count bool) {
+// learn adds the values of a unit. With count, it also counts their occurrences.
+func (w *words) learn(values unitValues, count bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if count {
-		w.countOccurrences(b, at)
+		w.occurrences.addAll(values)
+		w.counted[0].addAll(values)
 	}
-	if b.Index != nil {
-		w.known.addAll(b.Different(at))
-		return
-	}
-	for r := range b.Rows {
-		lo, hi := b.Span(r, at)
-		for _, k := range b.Keys[lo:hi] {
-			w.known.add(k)
-		}
-	}
+	w.known.addAll(values.keys)
 }
 
 // compare counts the values that training does not have.
-func (f *fieldVocabulary) compare(split string, b *block.Block, at int) {
+func (f *fieldVocabulary) compare(split string, values unitValues) {
 	f.words.mu.Lock()
 	defer f.words.mu.Unlock()
+	f.words.counted[slices.Index(schema.SplitNames[:], split)].addAll(values)
 	var of, lack int64
-	met := f.met[split]
-	counted := &f.words.counted[slices.Index(schema.SplitNames[:], split)]
-	count := func(k shard.Key, times int64) {
-		counted.add(k, times)
-		if met != nil {
-			met.add(k, times)
-			met.all += times
-		} else if f.words.known.covers(k) {
-			of += times
-			if !f.words.known.has(k) {
-				lack += times
-			}
-		}
-	}
-	if b.Index == nil {
-		for r := range b.Rows {
-			lo, hi := b.Span(r, at)
-			for _, k := range b.Keys[lo:hi] {
-				count(k, 1)
-			}
+	if met := f.met[split]; met != nil {
+		met.addAll(values)
+		for _, times := range values.times {
+			met.all += int64(times)
 		}
 	} else {
-		eachDifferent(b, at, count)
+		of, lack = f.words.known.compare(values)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()

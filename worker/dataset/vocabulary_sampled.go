@@ -41,6 +41,14 @@ func (c *keyCounts) add(k shard.Key, times int64) {
 	}
 }
 
+func (c *keyCounts) addAll(values unitValues) {
+	for i, k := range values.keys {
+		if covered(k, c.level) {
+			c.count(k, int64(values.times[i]))
+		}
+	}
+}
+
 func (c *keyCounts) count(k shard.Key, times int64) {
 	for c.times[k] += times; len(c.times) > c.limit; {
 		c.raise(c.level + 1)

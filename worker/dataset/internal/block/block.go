@@ -4,7 +4,6 @@ package block
 
 import (
 	"bytes"
-	"iter"
 	"math"
 	"slices"
 	"unsafe"
@@ -64,8 +63,9 @@ func (b *Block) setKeys(to []shard.Key, r int) {
 
 // setWeights writes the weights of row r of a block with an index that are not 1.
 func (b *Block) setWeights(to []float32, r int) {
+	weights := b.Weights[r*len(b.Weighted):][:len(b.Weighted)]
 	for i, f := range b.Weighted {
-		to[f] = b.Weights[r*len(b.Weighted)+i]
+		to[f] = weights[i]
 	}
 }
 
@@ -191,10 +191,13 @@ func (b *Block) sumIndexed(d *xxh3.Hasher) {
 		return
 	}
 	put(d, int64(len(b.Index)))
-	weights := appendOnes(nil, b.Fields)
-	for r := range b.Rows {
-		b.setWeights(weights, r)
-		put(d, weights...)
+	weights := appendOnes(nil, rows*b.Fields)
+	for from := 0; from < b.Rows; from += rows {
+		n := min(rows, b.Rows-from)
+		for r := range n {
+			b.setWeights(weights[r*b.Fields:], from+r)
+		}
+		put(d, weights[:n*b.Fields]...)
 	}
 }
 
@@ -232,44 +235,65 @@ func (b *Block) Span(r, at int) (lo, hi int) {
 	return int(b.Offsets[lo]), int(b.Offsets[lo+1])
 }
 
-// Numbers yields the numbers of a numeric field with their rows: the weights of the rows that have its key for a value.
-func (b *Block) Numbers(at int, value shard.Key) iter.Seq2[int, float32] {
-	return func(yield func(int, float32) bool) {
-		weighted := slices.Index(b.Weighted, int32(at))
-		for r := range b.Rows {
-			key, _ := b.Span(r, at)
-			weight := key
-			if b.Index != nil {
-				key, weight = int(b.First[at])+int(b.Index[key]), r*len(b.Weighted)+weighted
-			}
-			x := float32(1)
-			if b.Weights != nil && (b.Index == nil || weighted >= 0) {
-				x = b.Weights[weight]
-			}
-			if b.Keys[key] == value && !yield(r, x) {
-				return
+// Numbers appends the number of each row in a numeric field: the weight if the row has the field's key for a value, and else NaN.
+func (b *Block) Numbers(dst []float32, at int, value shard.Key) []float32 {
+	dst = slices.Grow(dst, b.Rows)[:len(dst)+b.Rows]
+	numbers, none := dst[len(dst)-b.Rows:], float32(math.NaN())
+	if b.Index == nil {
+		for r := range numbers {
+			lo, _ := b.Span(r, at)
+			if numbers[r] = 1; b.Keys[lo] != value {
+				numbers[r] = none
+			} else if b.Weights != nil {
+				numbers[r] = b.Weights[lo]
 			}
 		}
+		return dst
 	}
+	weights, step := ones, 0
+	if i := slices.Index(b.Weighted, int32(at)); i >= 0 {
+		weights, step = b.Weights[i:], len(b.Weighted)
+	}
+	place := slices.Index(b.Different(at), value)
+	for r := range numbers {
+		bits := math.Float32bits(weights[r*step])
+		if int(b.Index[r*b.Fields+at]) != place { // compiled without a branch
+			bits = math.Float32bits(none)
+		}
+		numbers[r] = math.Float32frombits(bits)
+	}
+	return dst
+}
+
+// Times returns how many rows have each of the Keys of a block with an index. The result is in the memory of room, if that suffices.
+func (b *Block) Times(room []int32) []int32 {
+	times, first := resize(room, len(b.Keys)), b.First[:b.Fields]
+	clear(times)
+	for r := range b.Rows {
+		for f, i := range b.Index[r*b.Fields:][:len(first)] {
+			times[int(first[f])+int(i)]++
+		}
+	}
+	return times
 }
 
 // Marks returns the means of four bytes of the keys, times 256. Keys are hashes, so that another mix of values moves each of
 // them. Every eighth row is enough for that.
 func (b *Block) Marks() (marks [4]uint16) {
-	var sums [len(marks)]uint64
+	var first, second, third, fourth, n uint64
 	var row Batch
-	var n uint64
 	for r := 0; r < b.Rows; r += 8 {
 		Reset(&row, 1, b.Fields)
 		b.AppendRow(&row, r)
 		for _, k := range row.Keys {
-			for i := range sums {
-				sums[i] += uint64(k) >> (8 * i) & 0xff
-			}
+			first += uint64(uint8(k))
+			second += uint64(uint8(k >> 8))
+			third += uint64(uint8(k >> 16))
+			fourth += uint64(uint8(k >> 24))
 		}
 		n += uint64(len(row.Keys))
 	}
-	for i, sum := range sums {
+	for i, sum := range [...]uint64{first, second, third, fourth} {
 		marks[i] = uint16(256 * sum / max(n, 1))
 	}
 	return marks

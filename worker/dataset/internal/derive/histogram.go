@@ -49,10 +49,54 @@ func (h *Histogram) Add(x float32, times int64) {
 	}
 }
 
+// addEach adds the numbers that are not NaN. Most are the least number of the cell in their first place, and only raise its count.
+// Those places are read side by side, not one after the other.
+func (h *Histogram) addEach(numbers []float32) {
+	var places [256]int32
+	var left [len(places)]float32
+	for some := range slices.Chunk(numbers, len(places)) {
+		n := 0
+		for _, x := range some {
+			if left[n] = x; x == x { // compiled without a branch
+				n++
+			}
+		}
+		some = left[:n]
+		if len(h.places) > 0 {
+			for i, x := range some {
+				places[i] = h.places[h.home(x)&(len(h.places)-1)]
+			}
+			some = h.countKnown(some, places[:])
+		}
+		for _, x := range some {
+			h.Add(x, 1)
+		}
+	}
+}
+
+// countKnown counts the numbers that are the least of the cell in their place, and returns the others in the same memory.
+func (h *Histogram) countKnown(numbers []float32, places []int32) []float32 {
+	n := 0
+	for i, x := range numbers {
+		if place := places[i]; place > 0 && h.Cells[place-1].Least == x {
+			h.Cells[place-1].Count++
+		} else {
+			numbers[n] = x
+			n++
+		}
+	}
+	return numbers[:n]
+}
+
+// home returns the first place in which the cell of a number may be, before it is cut to the size of the table.
+func (h *Histogram) home(x float32) int {
+	return int(uint64(math.Float32bits(x)>>(h.Level&63)) * 0x9e3779b97f4a7c15 >> 40)
+}
+
 func (h *Histogram) put(c Cell) {
 	key := math.Float32bits(c.Least) >> h.Level
-	for at := uint64(key) * 0x9e3779b97f4a7c15 >> 40; ; at++ {
-		place := &h.places[at&uint64(len(h.places)-1)]
+	for at := h.home(c.Least); ; at++ {
+		place := &h.places[at&(len(h.places)-1)]
 		if *place == 0 {
 			h.Cells = append(h.Cells, c)
 			*place = int32(len(h.Cells))

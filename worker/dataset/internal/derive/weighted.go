@@ -1,7 +1,6 @@
 package derive
 
 import (
-	"iter"
 	"maps"
 	"math"
 	"math/big"
@@ -38,10 +37,13 @@ func (s Sums) At(i int) (sum float64) {
 	return sum
 }
 
-// AddBlock adds the finite numbers of a block, which come with their rows. weights are those of the rows, or nil for all blocks.
-func (m *Moments) AddBlock(numbers iter.Seq2[int, float32], weights []float32) {
+// AddBlock adds the number of each row of a block, which is finite or else NaN for none. weights are those of the rows, or nil for all blocks.
+func (m *Moments) AddBlock(numbers []float32, weights []float32) {
 	var first, total, sum, squares float64 // of the differences to the first number, which keep their digits
 	for r, x := range numbers {
+		if x != x {
+			continue
+		}
 		if m.Add(x); weights == nil {
 			continue
 		}
@@ -72,11 +74,13 @@ func (m *Moments) Weight() float64 {
 const bandOctaves, weightBits = 8, 12
 
 // AddBlock is that of Moments.
-func (h *Histogram) AddBlock(numbers iter.Seq2[int, float32], weights []float32) {
+func (h *Histogram) AddBlock(numbers []float32, weights []float32) {
+	if weights == nil {
+		h.addEach(numbers)
+		return
+	}
 	for r, x := range numbers {
-		if weights == nil {
-			h.Add(x, 1)
-		} else if fraction, octave := math.Frexp(float64(weights[r])); fraction > 0 {
+		if fraction, octave := math.Frexp(float64(weights[r])); fraction > 0 && x == x {
 			octave += 20 * bandOctaves // not negative
 			h.band(octave/bandOctaves).Add(x, int64(fraction*(1<<weightBits))<<(octave%bandOctaves))
 		}

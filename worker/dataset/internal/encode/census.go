@@ -60,16 +60,15 @@ func (e *Encoder) count(c *Census) {
 			c.Tallies[1].add(weights[r])
 		}
 	}
+	var missing []int32
 	for i := range s.Fields {
-		col, none := &e.Cols[i], s.Fields[i].Hash.Missing()
-		if col.addTo(hashes, mix(0, uint64(i)), 1); col.dict != nil && !slices.Contains(col.dict.col.Keys, none) {
-			continue
+		e.Cols[i].addTo(hashes, mix(0, uint64(i)), 1)
+		missing = e.Cols[i].rowsWith(missing, s.Fields[i].Hash.Missing(), rows)
+		tally := c.Tallies[2+i]
+		for _, r := range missing {
+			tally.add(weights[r])
 		}
-		for r, w := range weights {
-			if at, _ := col.Span(r); col.key(at) == none {
-				c.Tallies[2+i].add(w)
-			}
-		}
+		c.Tallies[2+i] = tally
 	}
 	c.Hashes = slices.Grow(c.Hashes, rows)
 	for r, w := range weights {

@@ -49,6 +49,22 @@ func (c *Column) key(at int) shard.Key {
 	return c.Keys[at]
 }
 
+// rowsWith returns those of so many rows whose first value has a key. The result is in the memory of room, if that suffices.
+func (c *Column) rowsWith(room []int32, key shard.Key, rows int) []int32 {
+	if c.dict != nil && !slices.Contains(c.dict.col.Keys, key) {
+		return room[:0]
+	}
+	room = slices.Grow(room[:0], rows)[:rows]
+	n := 0
+	for r := range room {
+		at, _ := c.Span(r)
+		if room[n] = int32(r); c.key(at) == key { // compiled without a branch
+			n++
+		}
+	}
+	return room[:n]
+}
+
 // Weight returns that of an occurrence.
 func (c *Column) Weight(at int) float32 {
 	if len(c.Weights) == 0 {
