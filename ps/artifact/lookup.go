@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
+	"sync"
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
@@ -137,6 +138,16 @@ func (t *tableFile) stored(i int, reused [][]byte) ([][]byte, error) {
 	return buffers, nil
 }
 
+// absentRows are the keys of a look-up that have no row, with their places among all keys and the weights that they read as.
+type absentRows struct {
+	keys   []shard.Key
+	places []int
+	values []float32
+}
+
+// absentRooms keeps their memory. In data with a long tail, most keys have no row.
+var absentRooms = sync.Pool{New: func() any { return new(absentRows) }}
+
 // gather writes the weights of keys. It is fastest if they ascend.
 func (t *tableFile) gather(keys []shard.Key, dst []float32) error {
 	if t.compact != nil {
@@ -144,21 +155,23 @@ func (t *tableFile) gather(keys []shard.Key, dst []float32) error {
 		return nil
 	}
 	width := t.schema.Width()
-	var absent []shard.Key
-	var places []int
+	absent := absentRooms.Get().(*absentRows)
+	defer absentRooms.Put(absent)
+	absent.keys, absent.places = absent.keys[:0], absent.places[:0]
 	err := t.lookUp(keys, func(n int, row storedRow) { t.decode(dst[n*width:], row) }, func(n int) {
-		absent = append(absent, keys[n])
-		places = append(places, n)
+		absent.keys = append(absent.keys, keys[n])
+		absent.places = append(absent.places, n)
 	})
-	if err != nil || len(absent) == 0 {
+	if err != nil || len(absent.keys) == 0 {
 		return err
 	}
-	rows := make([]float32, len(absent)*width)
+	absent.values = slices.Grow(absent.values[:0], len(absent.keys)*width)[:len(absent.keys)*width]
+	clear(absent.values)
 	t.mu.Lock()
-	t.absent.GatherAt(rows, absent, t.updates)
+	t.absent.GatherAt(absent.values, absent.keys, t.updates)
 	t.mu.Unlock()
-	for i, n := range places {
-		copy(dst[n*width:], rows[i*width:][:width])
+	for i, n := range absent.places {
+		copy(dst[n*width:], absent.values[i*width:][:width])
 	}
 	return nil
 }
@@ -169,26 +182,31 @@ func (t *tableFile) find(keys []shard.Key, found func(n int, row storedRow), abs
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // the disk may fail, or the file be cut short
 	var buffers [][]byte
 	at := -1
+	// The search for a key begins behind the key before, if that is a smaller one of the same record batch.
+	var before shard.Key
+	var behind int
 	for n, k := range keys {
-		i, _ := slices.BinarySearch(t.last, k)
-		if i == len(t.last) {
-			absent(n)
-			continue
-		}
-		if i != at {
-			if buffers, err = t.stored(i, buffers); err != nil {
-				return err
+		if at < 0 || k < before || k > t.last[at] {
+			i, _ := slices.BinarySearch(t.last, k)
+			if i == len(t.last) {
+				absent(n)
+				continue
 			}
-			at = i
+			if i != at {
+				if buffers, err = t.stored(i, buffers); err != nil {
+					return err
+				}
+			}
+			if at, before, behind = i, 0, 0; i > 0 {
+				before = t.last[i-1] + 1
+			}
 		}
-		var before shard.Key
-		if i > 0 {
-			before = t.last[i-1]
-		}
-		share := float64(k-before) / (float64(t.last[i]-before) + 1)
-		j, ok := searchFrom(arrow.Uint64Traits.CastFromBytes(buffers[0]), uint64(k), share)
+		stored := arrow.Uint64Traits.CastFromBytes(buffers[0])
+		share := float64(k-before) / (float64(t.last[at]-before) + 1)
+		j, ok := searchFrom(stored, uint64(k), behind+int(share*float64(len(stored)-behind)))
+		before, behind = k, j
 		if t.pages != nil {
-			if err := t.checkLookUp(i, j, ok); err != nil {
+			if err := t.checkLookUp(at, j, ok); err != nil {
 				return err
 			}
 		}
@@ -201,15 +219,15 @@ func (t *tableFile) find(keys []shard.Key, found func(n int, row storedRow), abs
 	return nil
 }
 
-// searchFrom finds a key among ascending ones, beginning at a share of the way. Keys are hashes, so that is close, and
-// fewer cache lines are read than in a search from the middle.
-func searchFrom(keys []uint64, key uint64, share float64) (int, bool) {
-	lo := min(int(share*float64(len(keys))), len(keys)-1)
+// searchFrom finds a key among ascending ones, beginning at a guess of its place. Keys are hashes, so a guess by their size is
+// close, and fewer cache lines are read than in a search from the middle.
+func searchFrom(keys []uint64, key uint64, guess int) (int, bool) {
+	lo := min(guess, len(keys)-1)
 	hi := lo + 1
-	for step := 16; lo > 0 && keys[lo] > key; step *= 2 {
+	for step := 2; lo > 0 && keys[lo] > key; step *= 2 {
 		lo, hi = max(0, lo-step), lo
 	}
-	for step := 16; hi < len(keys) && keys[hi-1] < key; step *= 2 {
+	for step := 2; hi < len(keys) && keys[hi-1] < key; step *= 2 {
 		lo, hi = hi, min(len(keys), hi+step)
 	}
 	j, ok := slices.BinarySearch(keys[lo:hi], key)

@@ -17,7 +17,7 @@ func TestASearchFindsItsKeyFromAnyGuess(t *testing.T) {
 		keys := slices.Compact(slices.Sorted(slices.Values(rapid.SliceOfN(rapid.Uint64Range(0, 900), 1, 600).Draw(t, "keys"))))
 		key := rapid.Uint64Range(0, 901).Draw(t, "key")
 		want, there := slices.BinarySearch(keys, key)
-		if got, ok := searchFrom(keys, key, rapid.Float64Range(0, 1).Draw(t, "share")); ok != there || ok && got != want {
+		if got, ok := searchFrom(keys, key, rapid.IntRange(0, len(keys)).Draw(t, "guess")); ok != there || ok && got != want {
 			t.Fatalf("found %v at %d, want %v at %d", ok, got, there, want)
 		}
 	})

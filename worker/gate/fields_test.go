@@ -8,8 +8,8 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-func TestEachFieldOfWideRecordsIsMeasuredOnItsOwnValues(t *testing.T) {
-	const fields = wideFields + copiedFields + 3
+func TestEachFieldIsMeasuredOnItsOwnValues(t *testing.T) {
+	const fields = 2*copiedFields + 3
 	var sample []*dataset.Batch
 	for piece := range 2 {
 		b := &dataset.Batch{N: 3, Fields: fields, Offsets: []int32{0}, Samples: []float32{1, 2, float32(3 + piece)}}
@@ -22,11 +22,9 @@ func TestEachFieldOfWideRecordsIsMeasuredOnItsOwnValues(t *testing.T) {
 		}
 		sample = append(sample, b)
 	}
-	describe := func(field int, records []*dataset.Batch, place int) (text string, _ error) {
-		for _, b := range records {
-			for r := range b.N {
-				text += fmt.Sprintln(field, b.Weight(r), b.Values(r, place), b.Weights[b.Offsets[r*b.Fields+place]])
-			}
+	describe := func(field int, b *dataset.Batch, place int) (text string, _ error) {
+		for r := range b.N {
+			text += fmt.Sprintln(field, b.Weight(r), b.Values(r, place), b.Weights[b.Offsets[r*b.Fields+place]])
 		}
 		return text, nil
 	}
@@ -35,7 +33,9 @@ func TestEachFieldOfWideRecordsIsMeasuredOnItsOwnValues(t *testing.T) {
 		t.Fatalf("%d fields are measured: %v", len(got), err)
 	}
 	for f := range fields {
-		if want, _ := describe(f, sample, f); got[f] != want {
+		first, _ := describe(f, sample[0], f)
+		second, _ := describe(f, sample[1], f)
+		if want := first + second; got[f] != want {
 			t.Errorf("field %d has\n%swant\n%s", f, got[f], want)
 		}
 	}

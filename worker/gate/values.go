@@ -31,7 +31,7 @@ func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field, ti
 	m.Cardinality, m.leastCardinality, m.fitted = map[string]float64{}, map[string]float64{}, map[string]bool{}
 	fields = slices.DeleteFunc(slices.Clone(fields), job.Field.Crossed) // their members are checked
 	missing := missingKeys(fields)
-	all, _ := mapFields(raw, len(fields), func(f int, records []*dataset.Batch, place int) (valuePairs, error) { // it cannot fail
+	all, _ := mapFields(raw, len(fields), func(f int, records *dataset.Batch, place int) (valuePairs, error) { // it cannot fail
 		// The values of a time, or of a partition such as hour=7, tell only how long the period is.
 		column := cmp.Or(fields[f].Column, fields[f].Name)
 		if fields[f].ExpectsNewValues() || column == timeColumn || strings.Contains("/"+m.files[0], "/"+column+"=") {
@@ -60,29 +60,27 @@ type valuePairs struct {
 	equal                tally
 }
 
-func pairsOf(raw []*dataset.Batch, field int, numeric bool, missing shard.Key) (p valuePairs) {
+func pairsOf(b *dataset.Batch, field int, numeric bool, missing shard.Key) (p valuePairs) {
 	places := emptyNumbering() // in seen
 	defer numberings.Put(places)
-	var seen []tally
-	for _, b := range raw {
-		for r := range b.N {
-			w := float64(b.Weight(r))
-			for i := b.Offsets[r*b.Fields+field]; i < b.Offsets[r*b.Fields+field+1] && b.Keys[i] != missing && w > 0; i++ {
-				value := b.Keys[i]
-				if numeric && b.Weights[i] != 0 { // keys are hashes, so this is no other key
-					value ^= shard.Key(math.Float32bits(b.Weights[i]))
-				}
-				v := places.Add(value)
-				if int(v) == len(seen) {
-					seen = append(seen, tally{})
-				}
-				same := seen[v]
-				p.all += float64(w * p.values)
-				p.equal = tally{p.equal.records + same.records, p.equal.weight + float64(w*same.weight)}
-				p.values += w
-				p.squares += float64(w * w)
-				seen[v] = tally{same.records + 1, same.weight + w}
+	seen := make([]tally, 0, b.N/4)
+	for r := range b.N {
+		w := float64(b.Weight(r))
+		for i := b.Offsets[r*b.Fields+field]; i < b.Offsets[r*b.Fields+field+1] && b.Keys[i] != missing && w > 0; i++ {
+			value := b.Keys[i]
+			if numeric && b.Weights[i] != 0 { // keys are hashes, so this is no other key
+				value ^= shard.Key(math.Float32bits(b.Weights[i]))
 			}
+			v := places.Add(value)
+			if int(v) == len(seen) {
+				seen = append(seen, tally{})
+			}
+			same := seen[v]
+			p.all += float64(w * p.values)
+			p.equal = tally{p.equal.records + same.records, p.equal.weight + float64(w*same.weight)}
+			p.values += w
+			p.squares += float64(w * w)
+			seen[v] = tally{same.records + 1, same.weight + w}
 		}
 	}
 	return p
@@ -123,7 +121,7 @@ func (e *examination) countUnknown(m *measured, by *probe.Model, sample *probe.R
 		half = sample.N / 2
 	}
 	missing := missingKeys(fields)
-	all, err := mapFields(sample.Pieces, len(fields), func(f int, records []*dataset.Batch, place int) (fieldValues, error) {
+	all, err := mapFields(sample.Pieces, len(fields), func(f int, records *dataset.Batch, place int) (fieldValues, error) {
 		if !by.Plan.Tells(by.Job.Spec.Embedding, f) || fields[f].ExpectsNewValues() {
 			return fieldValues{}, nil
 		}
@@ -151,26 +149,22 @@ type fieldValues struct {
 }
 
 // valuesOf measures a field, which is at a place of some records. The values of the first records count as known.
-func (e *examination) valuesOf(field int, records []*dataset.Batch, place int, missing shard.Key, first int64) (fieldValues, error) {
+func (e *examination) valuesOf(field int, records *dataset.Batch, place int, missing shard.Key, first int64) (fieldValues, error) {
 	early, late := emptyNumbering(), emptyNumbering()
 	defer numberings.Put(early)
 	defer numberings.Put(late)
 	var times []float64 // of the late ones
-	var record int64
-	for _, b := range records {
-		for r := range b.N {
-			for _, k := range b.Values(r, place) {
-				if record < first {
-					early.Add(k)
-				} else if k != missing {
-					at := late.Add(k)
-					if int(at) == len(times) {
-						times = append(times, 0)
-					}
-					times[at] += float64(b.Weight(r))
+	for r := range records.N {
+		for _, k := range records.Values(r, place) {
+			if int64(r) < first {
+				early.Add(k)
+			} else if k != missing {
+				at := late.Add(k)
+				if int(at) == len(times) {
+					times = append(times, 0)
 				}
+				times[at] += float64(records.Weight(r))
 			}
-			record++
 		}
 	}
 	keys := slices.Sorted(slices.Values(late.All))
@@ -200,27 +194,23 @@ func (e *examination) valuesOf(field int, records []*dataset.Batch, place int, m
 const (
 	// fieldsAtOnce bounds the fields of a sample that are measured side by side, each with hash tables of its own.
 	fieldsAtOnce = 16
-	// In records of more than wideFields, every value of a field lies on another page of memory. Such records are copied,
-	// copiedFields at a time, before they are measured.
-	wideFields, copiedFields = 64, 8
+	// copiedFields is how many fields are copied together before they are measured. In whole records, every value of a field
+	// lies in another cache line, and a loop that also searches a hash table waits for each.
+	copiedFields = 8
 )
 
 var copies = sync.Pool{New: func() any { return new(dataset.Batch) }}
 
 // mapFields measures the first n fields of a sample side by side. measure finds the field at a place of the records that it gets.
-func mapFields[T any](sample []*dataset.Batch, n int, measure func(field int, records []*dataset.Batch, place int) (T, error)) ([]T, error) {
-	threads := parallel.Cores(fieldsAtOnce)
-	if n <= wideFields {
-		return parallel.Map(n, threads, func(f int) (T, error) { return measure(f, sample, f) })
-	}
-	groups, err := parallel.Map((n+copiedFields-1)/copiedFields, threads, func(group int) (all []T, err error) {
+func mapFields[T any](sample []*dataset.Batch, n int, measure func(field int, records *dataset.Batch, place int) (T, error)) ([]T, error) {
+	groups, err := parallel.Map((n+copiedFields-1)/copiedFields, parallel.Cores(fieldsAtOnce), func(group int) (all []T, err error) {
 		lo, hi := group*copiedFields, min((group+1)*copiedFields, n)
 		narrow := copies.Get().(*dataset.Batch)
 		defer copies.Put(narrow)
 		copyFields(narrow, sample, lo, hi)
 		all = make([]T, hi-lo)
 		for f := lo; f < hi && err == nil; f++ {
-			all[f-lo], err = measure(f, []*dataset.Batch{narrow}, f-lo)
+			all[f-lo], err = measure(f, narrow, f-lo)
 		}
 		return all, err
 	})

@@ -142,7 +142,7 @@ func (h *History) Write(path string) (err error) {
 		return fmt.Errorf("write model hashes: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	z := gzip.NewWriter(f)
+	z, _ := gzip.NewWriterLevel(f, gzip.BestSpeed) // the level is valid, and no other one makes hashes smaller
 	w := bufio.NewWriter(z)
 	fmt.Fprintf(w, "job\t%s\n", h.job)
 	for _, s := range slices.Sorted(maps.Keys(h.ranges)) {
