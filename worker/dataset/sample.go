@@ -58,6 +58,9 @@ func NewSampler(d job.Data, known Inventory) (*Sampler, error) {
 // Close lets go of the files. Samples stay usable.
 func (s *Sampler) Close() error { return s.set.Close() }
 
+// Columns returns the columns that the model reads, each once.
+func (s *Sampler) Columns() []string { return s.set.schema.InputColumns() }
+
 // Sample is some records of a split, in memory.
 type Sample struct {
 	set *Set

@@ -42,7 +42,11 @@ func Add(ctx context.Context, r *report.Result, j *job.Job, a *artifact.Artifact
 	if err != nil {
 		return err
 	}
-	s := &samples{data, r.Splits, trained.Spec.Data.Holdout, map[string]*dataset.Sample{}, int64(math.Round(r.SamplesPerSecond * r.TrainSeconds))}
+	s := &samples{Sampler: data, rows: r.Splits, holdout: trained.Spec.Data.Holdout, drawn: map[string]*dataset.Sample{}}
+	s.work = int64(math.Round(r.SamplesPerSecond * r.TrainSeconds))
+	if len(trained.Spec.Data.Tasks) == 0 {
+		s.scores = r.Measured()
+	}
 	if j.Spec.From != nil {
 		s.work = int64(r.Splits["train"])
 	}
@@ -68,11 +72,24 @@ type samples struct {
 	drawn   map[string]*dataset.Sample
 	// work is how many samples were trained on.
 	work int64
+	// scores has those of each split, if the job has one binary label.
+	scores map[string]report.Quality
+}
+
+// needed returns how many records of a split serve the segments, and give the importance half of its records of each label.
+func (s *samples) needed(split string) int64 {
+	rate, weighted := s.scores[split].MeanLabel, s.scores[split].Effective != 0
+	if rate == nil || weighted || !(0 < *rate && *rate < 1) { // the share of the rarer label is not known
+		return scoredRecords
+	}
+	// This is twice as many as it takes on average, because the labels may come in runs.
+	forLabels := float64(permutedRecords(s.work, len(s.Columns()))) / min(*rate, 1-*rate)
+	return int64(min(max(forLabels, float64(segmentedRecords(s.work))), scoredRecords))
 }
 
 // held returns the sample of the validation or the test split.
 func (s *samples) held(ctx context.Context, split string) (_ *dataset.Sample, err error) {
-	rows, want := int64(s.rows[split]), int64(scoredRecords)
+	rows, want := int64(s.rows[split]), s.needed(split)
 	if split == "valid" && s.holdout.Validates() || split == "test" && s.holdout.Tests() {
 		share := float64(rows) / float64(s.rows["train"]+s.rows[split])
 		if some := max(heldMin, int64(share*float64(max(decodedMin, s.work/decodedShare)))); 2*some < rows { // else a sample saves too little

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/report"
 )
 
 // sampler has 20,000 records whose logit is a sum, a tenth of which validate.
@@ -89,6 +90,26 @@ func TestIdsWithUnderscoresAreNoNumbers(t *testing.T) {
 	for text, want := range map[string]bool{"12_3": false, "0x1p4": false, "12.3": true} {
 		if _, ok := Number(text, ""); ok != want {
 			t.Errorf("%s is a number: %v", text, ok)
+		}
+	}
+}
+
+func TestARareLabelGetsALargerSample(t *testing.T) {
+	// A million samples give each of the two columns 20,000 records, and the segments 25,000.
+	s := samples{Sampler: sampler(t, job.Field{Name: "user"}, job.Field{Name: "shop"}), work: 1_000_000}
+	for _, c := range []struct {
+		scores report.Quality
+		want   int64
+	}{
+		{report.Quality{MeanLabel: new(0.5)}, 40_000},
+		{report.Quality{MeanLabel: new(0.875)}, 160_000},
+		{report.Quality{MeanLabel: new(0.001)}, scoredRecords},
+		{report.Quality{MeanLabel: new(0.5), Effective: 900}, scoredRecords},
+		{report.Quality{}, scoredRecords},
+	} {
+		s.scores = map[string]report.Quality{"valid": c.scores}
+		if got := s.needed("valid"); got != c.want {
+			t.Errorf("%d records are drawn for %+v, want %d", got, c.scores, c.want)
 		}
 	}
 }

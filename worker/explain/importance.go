@@ -22,6 +22,11 @@ const (
 	scoredMax = 80_000
 )
 
+// permutedRecords returns how many records are scored for each column, after a training on so many samples.
+func permutedRecords(work int64, columns int) int {
+	return int(min(max(min(work/workShare, scoredMax)/int64(columns+1), permutedMin), permutedMax))
+}
+
 // importance measures how much worse the model is when a column has the values of other records. work is how many samples it was
 // trained on. The result is nil if all labels are the same.
 func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sample, work int64) (*report.Importance, error) {
@@ -31,7 +36,7 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 	} else if !bothLabels(labels) {
 		return nil, nil
 	}
-	rows := balanced(labels, int(min(max(min(work/workShare, scoredMax)/int64(len(columns)+1), permutedMin), permutedMax)))
+	rows := balanced(labels, permutedRecords(work, len(columns)))
 	n := len(rows)
 	for i := range n { // the donors are from all records, so that values are as frequent as in the split
 		rows = append(rows, int(random.Permute(1, uint64(len(labels)), uint64(i))))

@@ -35,6 +35,9 @@ const (
 	segmentedShare, segmentedMin = 200, 25_000
 )
 
+// segmentedRecords returns how many records are scored for the segments, after a training on so many samples.
+func segmentedRecords(work int64) int { return max(segmentedMin, int(work/segmentedShare)) }
+
 // Segments finds the groups of records on which a model is miscalibrated.
 type Segments struct {
 	Data  job.Data
@@ -248,7 +251,7 @@ func addSegments(ctx context.Context, r *report.Result, a *artifact.Artifact, j 
 	if g.Unknown, err = network.NewUnknown(j, split, a.Has); err != nil {
 		return err
 	}
-	rows := drawRows(sample, max(segmentedMin, int(data.work/segmentedShare)))
+	rows := drawRows(sample, segmentedRecords(data.work))
 	if err := g.addRows(ctx, scorer, sample, rows); err != nil {
 		return err
 	}
