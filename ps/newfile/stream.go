@@ -12,6 +12,8 @@ import (
 const (
 	streamPiece = 1 << 20
 	streamBlock = 4 << 10
+	// smallFile is up to how many bytes a Stream takes no whole piece. An export has a Stream open for every table.
+	smallFile = 128 << 10
 )
 
 // oneAtATime is held while a piece is written: the log of a server then waits behind one of them, not behind gigabytes
@@ -30,7 +32,7 @@ type Stream struct {
 
 // NewStream begins to write to a file. Who gives up before Sync just closes the file.
 func NewStream(f *os.File) *Stream {
-	s := &Stream{file: f, piece: takePiece(), done: make(chan error, 1)}
+	s := &Stream{file: f, done: make(chan error, 1)}
 	s.done <- nil
 	return s
 }
@@ -55,15 +57,16 @@ func (s *Stream) Flush() error {
 	}
 	_, err := s.file.Write(s.piece)
 	givePiece(s.piece)
-	if s.other != nil {
-		givePiece(s.other)
-	}
+	givePiece(s.other)
 	s.piece, s.other = nil, nil
 	return err
 }
 
 // Write implements io.Writer. An error may be that of earlier bytes.
 func (s *Stream) Write(b []byte) (n int, err error) {
+	if cap(s.piece) < streamPiece && len(s.piece)+len(b) > smallFile {
+		s.piece = append(takePiece(), s.piece...)
+	}
 	for n < len(b) {
 		k := min(len(b)-n, streamPiece-len(s.piece))
 		s.piece, n = append(s.piece, b[n:n+k]...), n+k
@@ -99,7 +102,12 @@ var pieces = sync.Pool{New: func() any { return aligned() }}
 // takePiece returns empty room for a piece.
 func takePiece() []byte { return pieces.Get().(*[streamPiece]byte)[:0] }
 
-func givePiece(piece []byte) { pieces.Put((*[streamPiece]byte)(piece[:streamPiece])) }
+// givePiece keeps memory that is from takePiece.
+func givePiece(piece []byte) {
+	if cap(piece) == streamPiece {
+		pieces.Put((*[streamPiece]byte)(piece[:streamPiece]))
+	}
+}
 
 // aligned returns new room for a piece.
 func aligned() *[streamPiece]byte {

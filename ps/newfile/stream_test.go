@@ -11,7 +11,7 @@ import (
 
 func TestStreamWritesEveryByte(t *testing.T) {
 	r := rand.NewChaCha8([32]byte{})
-	for _, size := range []int{0, 100, streamPiece, 3*streamPiece + 12345} {
+	for _, size := range []int{0, 100, smallFile, smallFile + 1, streamPiece, 3*streamPiece + 12345} {
 		want := make([]byte, size)
 		r.Read(want)
 		f, err := Create(t.TempDir(), "a")

@@ -16,15 +16,6 @@ import (
 	"github.com/fathom-train/fathom/worker/trained/probe"
 )
 
-// numberings keeps the numberings of fields that are done. Growing a new one takes longer than filling it.
-var numberings = sync.Pool{New: func() any { return new(numbering.Keys) }}
-
-func emptyNumbering() *numbering.Keys {
-	keys := numberings.Get().(*numbering.Keys)
-	keys.Reset()
-	return keys
-}
-
 // setCardinalities measures the inverse of Simpson's index for each field. Unlike a count of the different values, it
 // does not grow with the sample. The numbers are raw, because all that are beyond the last edge would look alike.
 func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field, timeColumn string) {
@@ -61,8 +52,8 @@ type valuePairs struct {
 }
 
 func pairsOf(b *dataset.Batch, field int, numeric bool, missing shard.Key) (p valuePairs) {
-	places := emptyNumbering() // in seen
-	defer numberings.Put(places)
+	places := numbering.Borrow() // in seen
+	defer places.Return()
 	seen := make([]tally, 0, b.N/4)
 	for r := range b.N {
 		w := float64(b.Weight(r))
@@ -150,9 +141,9 @@ type fieldValues struct {
 
 // valuesOf measures a field, which is at a place of some records. The values of the first records count as known.
 func (e *examination) valuesOf(field int, records *dataset.Batch, place int, missing shard.Key, first int64) (fieldValues, error) {
-	early, late := emptyNumbering(), emptyNumbering()
-	defer numberings.Put(early)
-	defer numberings.Put(late)
+	early, late := numbering.Borrow(), numbering.Borrow()
+	defer early.Return()
+	defer late.Return()
 	var times []float64 // of the late ones
 	for r := range records.N {
 		for _, k := range records.Values(r, place) {
@@ -220,8 +211,16 @@ func mapFields[T any](sample []*dataset.Batch, n int, measure func(field int, re
 // copyFields sets a batch to the weights and the fields [lo, hi) of all records of a sample.
 func copyFields(to *dataset.Batch, sample []*dataset.Batch, lo, hi int) {
 	*to = dataset.Batch{Fields: hi - lo, Samples: to.Samples[:0], Keys: to.Keys[:0], Weights: to.Weights[:0], Offsets: append(to.Offsets[:0], 0)}
+	values := 0
 	for _, b := range sample {
 		to.N += b.N
+		for r := range b.N {
+			values += int(b.Offsets[r*b.Fields+hi] - b.Offsets[r*b.Fields+lo])
+		}
+	}
+	to.Keys, to.Weights = slices.Grow(to.Keys, values), slices.Grow(to.Weights, values)
+	to.Offsets = slices.Grow(to.Offsets, to.N*to.Fields)
+	for _, b := range sample {
 		to.Samples = append(to.Samples, b.Samples...)
 		for r := range b.N {
 			to.AppendFields(b, r, lo, hi)

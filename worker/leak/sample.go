@@ -147,14 +147,20 @@ func (in input) divide(raw []*dataset.Batch) (groups, cells Coded) {
 		return binned(numbers, order, groupsMax-1), binned(numbers, order, dependentBins)
 	}
 	keys := inRecords(raw, in.key)
-	cells = codedBy(new(numbering.Keys), len(keys), func(r int) uint64 { return uint64(keys[r]) })
+	numbered := numbering.Borrow()
+	defer numbered.Return()
+	cells = codedBy(numbered, len(keys), func(r int) uint64 { return uint64(keys[r]) })
 	return mostFrequent(cells), cells
 }
 
 // inRecords returns a value of each record of a sample.
 func inRecords[T any](raw []*dataset.Batch, value func(b *dataset.Batch, record int) T) (all []T) {
+	records := 0
 	for _, b := range raw {
-		all = slices.Grow(all, b.N)
+		records += b.N
+	}
+	all = slices.Grow(all, records)
+	for _, b := range raw {
 		for r := range b.N {
 			all = append(all, value(b, r))
 		}

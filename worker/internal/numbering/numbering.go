@@ -1,7 +1,11 @@
 // Package numbering numbers keys in the order in which they come. It is several times as fast as a map.
 package numbering
 
-import "github.com/fathom-train/fathom/shard"
+import (
+	"sync"
+
+	"github.com/fathom-train/fathom/shard"
+)
 
 // Keys gives numbers from 0 on. The zero value is empty.
 type Keys struct {
@@ -62,6 +66,19 @@ func (m *Keys) Reset() {
 	m.All = m.All[:0]
 	clear(m.slots)
 }
+
+// spare keeps numberings that are done. Growing a new one takes longer than filling it.
+var spare = sync.Pool{New: func() any { return new(Keys) }}
+
+// Borrow returns an empty numbering, which may have the memory of an earlier one.
+func Borrow() *Keys {
+	m := spare.Get().(*Keys)
+	m.Reset()
+	return m
+}
+
+// Return ends the use of a numbering and of its All.
+func (m *Keys) Return() { spare.Put(m) }
 
 // UpTo returns the numbers from 0 to n-1.
 func UpTo(n int) []int {

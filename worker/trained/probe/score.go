@@ -89,6 +89,7 @@ func NewScore(head *model.Head, predictions, labels []float32, weights ...float3
 	s := scoreOf(head.Merge(blocks...))
 	s.part = func(i, parts int) eval.Result { return head.Merge(measure(i*n/parts, (i+1)*n/parts)) }
 	if head.Plain || n == 0 {
+		s.records, s.Losses, s.Weights = slices.Grow(s.records, n), slices.Grow(s.Losses, n), slices.Grow(s.Weights, n)
 		for _, r := range head.Records(0, predictions, labels, weights) {
 			s.add(r)
 		}
