@@ -57,20 +57,24 @@ func (k *keyNumbers) deviation() float64 {
 // parse reads a column as maps, or as vectors of the usual length. It gives up if more than one record in fifty is neither.
 func (c *column) parse(vectors bool) *container {
 	h := &container{entries: make([][]dataset.Entry, len(c.distinct))}
-	lengths := map[int]int{}
+	lengths, filled := map[int]int{}, 0
 	for code, t := range c.distinct {
 		entries, err := dataset.ParseEntries(t, vectors)
 		if err != nil {
 			h.odd = cmp.Or(h.odd, err)
 			h.oddRecords += c.occurrences(t)
 		}
-		if h.oddRecords > c.present/50 {
-			return &container{}
-		}
 		h.entries[code] = entries
-		lengths[len(entries)] += c.occurrences(t)
-		if vectors && len(entries) > 0 && (h.size == 0 || lengths[len(entries)] > lengths[h.size]) {
-			h.size = len(entries)
+		if vectors && len(entries) > 0 {
+			filled += c.occurrences(t)
+			lengths[len(entries)] += c.occurrences(t)
+			if lengths[len(entries)] > lengths[h.size] {
+				h.size = len(entries)
+			}
+		}
+		// Whichever length turns out to be the usual one, at least so many records have another.
+		if other := filled - lengths[h.size]; h.oddRecords+other > c.present/50 {
+			return &container{}
 		}
 	}
 	byKey := map[string]*keyNumbers{}

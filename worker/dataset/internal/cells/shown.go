@@ -14,19 +14,14 @@ import (
 )
 
 // Shown returns a value as the file has it, without loss, and the empty text for null. Lists and structs are JSON.
-func Shown(a arrow.Array, r int) string {
-	text, _ := shown(a, r)
-	return text
-}
+func Shown(a arrow.Array, r int) string { return ShownOf(a)(r) }
 
 // ShownOf returns Shown for one array, whose type it looks at only once.
 func ShownOf(a arrow.Array) func(r int) string {
-	text := TextOf(a)
+	show := showerOf(a)
 	return func(r int) string {
-		if text == nil || a.IsNull(r) {
-			return Shown(a, r)
-		}
-		return escapeBytes(text(r))
+		text, _ := show(nil, r)
+		return UnsafeString(text)
 	}
 }
 
@@ -35,18 +30,10 @@ func ShownOf(a arrow.Array) func(r int) string {
 func ShowRows(dst []string, stride int, a arrow.Array, rows []int) {
 	room := shownRooms.Get().(*[]byte)
 	joined, ends := (*room)[:0], make([]int, 0, 128)
-	if add := plainText(a); add != nil {
-		for _, r := range rows {
-			joined = append(add(joined, r), ' ') // or two halves of a letter could pass for one
-			ends = append(ends, len(joined))
-		}
-	}
-	if len(ends) == 0 || !utf8.Valid(joined) {
-		joined, ends = joined[:0], ends[:0]
-		for _, r := range rows {
-			joined = append(append(joined, Shown(a, r)...), ' ')
-			ends = append(ends, len(joined))
-		}
+	show := showerOf(a)
+	for _, r := range rows {
+		joined, _ = show(joined, r)
+		ends = append(ends, len(joined))
 	}
 	const sharedBytesMax = 64 // of the average row
 	all, from := "", 0
@@ -55,9 +42,9 @@ func ShowRows(dst []string, stride int, a arrow.Array, rows []int) {
 	}
 	for i, end := range ends {
 		if all != "" {
-			dst[i*stride] = all[from : end-1]
+			dst[i*stride] = all[from:end]
 		} else {
-			dst[i*stride] = string(joined[from : end-1])
+			dst[i*stride] = string(joined[from:end])
 		}
 		from = end
 	}
@@ -67,76 +54,101 @@ func ShowRows(dst []string, stride int, a arrow.Array, rows []int) {
 
 var shownRooms = sync.Pool{New: func() any { return new([]byte) }}
 
-// plainText returns what appends a value as Shown has it, provided that it is UTF-8. It returns nil unless an array has texts
-// or the usual integers, and no null.
-func plainText(a arrow.Array) func(dst []byte, r int) []byte {
-	if a.NullN() > 0 {
-		return nil
-	}
-	switch a := a.(type) {
-	case *array.Int64:
-		return func(dst []byte, r int) []byte { return strconv.AppendInt(dst, a.Value(r), 10) }
-	case *array.Int32:
-		return func(dst []byte, r int) []byte { return strconv.AppendInt(dst, int64(a.Value(r)), 10) }
-	case *array.Dictionary:
-		if entry := plainText(a.Dictionary()); entry != nil {
-			return func(dst []byte, r int) []byte { return entry(dst, a.GetValueIndex(r)) }
+// shower appends what Shown returns for a row, and reports whether that is JSON as it stands.
+type shower func(dst []byte, r int) (_ []byte, isJSON bool)
+
+func showerOf(a arrow.Array) shower {
+	show := showerOfPresent(a)
+	return func(dst []byte, r int) ([]byte, bool) {
+		if a.IsNull(r) {
+			return dst, false
 		}
+		return show(dst, r)
 	}
+}
+
+// showerOfPresent is showerOf for the rows that are not null.
+func showerOfPresent(a arrow.Array) shower {
 	if text := TextOf(a); text != nil {
-		return func(dst []byte, r int) []byte { return append(dst, text(r)...) }
+		return func(dst []byte, r int) ([]byte, bool) { return appendEscaped(dst, text(r)), false }
 	}
-	return nil
-}
-
-// shown also reports whether the text is JSON as it stands.
-func shown(a arrow.Array, r int) (text string, isJSON bool) {
-	if a.IsNull(r) {
-		return "", false
-	}
-	if at := TextOf(a); at != nil {
-		return escapeBytes(at(r)), false
-	}
-	var parts []string
 	switch a := a.(type) {
 	case *array.Dictionary:
-		return shown(a.Dictionary(), a.GetValueIndex(r))
+		entry := showerOf(a.Dictionary())
+		return func(dst []byte, r int) ([]byte, bool) { return entry(dst, a.GetValueIndex(r)) }
 	case array.ListLike:
-		for lo, hi := a.ValueOffsets(r); lo < hi; lo++ {
-			parts = append(parts, shownJSON(a.ListValues(), int(lo)))
-		}
-		return "[" + strings.Join(parts, ",") + "]", true
+		return showerOfLists(a)
 	case *array.Struct:
-		for i, f := range a.DataType().(*arrow.StructType).Fields() {
-			parts = append(parts, quote(f.Name)+":"+shownJSON(a.Field(i), r))
-		}
-		return "{" + strings.Join(parts, ",") + "}", true
+		return showerOfStructs(a)
+	case *array.Int64:
+		return func(dst []byte, r int) ([]byte, bool) { return strconv.AppendInt(dst, a.Value(r), 10), true }
+	case *array.Int32:
+		return func(dst []byte, r int) ([]byte, bool) { return strconv.AppendInt(dst, int64(a.Value(r)), 10), true }
 	case *array.Float64:
-		return shownFloat(a.Value(r), 64)
+		return func(dst []byte, r int) ([]byte, bool) { return appendShownFloat(dst, a.Value(r), 64) }
 	case *array.Float32:
-		return shownFloat(float64(a.Value(r)), 32)
-	case *array.Timestamp:
-		if text = string(TypedText(a)(nil, r)); a.DataType().(*arrow.TimestampType).TimeZone != "" {
-			text += "Z"
-		}
-		return text, false
+		return func(dst []byte, r int) ([]byte, bool) { return appendShownFloat(dst, float64(a.Value(r)), 32) }
 	}
-	id := a.DataType().ID()
-	if at := TypedText(a); at != nil {
-		return string(at(nil, r)), arrow.IsDecimal(id) || id == arrow.DURATION
+	id, zone := a.DataType().ID(), ""
+	if t, ok := a.DataType().(*arrow.TimestampType); ok && t.TimeZone != "" {
+		zone = "Z"
 	}
-	return a.ValueStr(r), arrow.IsInteger(id) || id == arrow.BOOL
+	if typed := TypedText(a); typed != nil {
+		isJSON := arrow.IsDecimal(id) || id == arrow.DURATION
+		return func(dst []byte, r int) ([]byte, bool) { return append(typed(dst, r), zone...), isJSON }
+	}
+	isJSON := arrow.IsInteger(id) || id == arrow.BOOL
+	return func(dst []byte, r int) ([]byte, bool) { return append(dst, a.ValueStr(r)...), isJSON }
 }
 
-func shownJSON(a arrow.Array, r int) string {
-	text, isJSON := shown(a, r)
-	switch {
-	case a.IsNull(r):
-		return "null"
-	case isJSON:
-		return text
+func showerOfLists(a array.ListLike) shower {
+	item := jsonOf(a.ListValues())
+	return func(dst []byte, r int) ([]byte, bool) {
+		dst = append(dst, '[')
+		lo, hi := a.ValueOffsets(r)
+		for at := lo; at < hi; at++ {
+			if at > lo {
+				dst = append(dst, ',')
+			}
+			dst = item(dst, int(at))
+		}
+		return append(dst, ']'), true
 	}
-	return quote(text)
+}
+
+func showerOfStructs(a *array.Struct) shower {
+	var names []string
+	var members []func(dst []byte, r int) []byte
+	for i, f := range a.DataType().(*arrow.StructType).Fields() {
+		names = append(names, quote(f.Name)+":")
+		members = append(members, jsonOf(a.Field(i)))
+	}
+	return func(dst []byte, r int) ([]byte, bool) {
+		dst = append(dst, '{')
+		for i, member := range members {
+			if i > 0 {
+				dst = append(dst, ',')
+			}
+			dst = member(append(dst, names[i]...), r)
+		}
+		return append(dst, '}'), true
+	}
+}
+
+// jsonOf returns what appends a row as JSON.
+func jsonOf(a arrow.Array) func(dst []byte, r int) []byte {
+	show := showerOfPresent(a)
+	return func(dst []byte, r int) []byte {
+		if a.IsNull(r) {
+			return append(dst, "null"...)
+		}
+		from := len(dst)
+		dst, isJSON := show(dst, r)
+		if isJSON {
+			return dst
+		}
+		return append(dst[:from], quote(string(dst[from:]))...)
+	}
 }
 
 func quote(text string) string {
@@ -147,29 +159,28 @@ func quote(text string) string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// shownFloat uses an exponent only for extreme values: ids that pandas stores as floats stay readable.
-func shownFloat(x float64, bits int) (text string, isJSON bool) {
+// appendShownFloat uses an exponent only for extreme values: ids that pandas stores as floats stay readable.
+func appendShownFloat(dst []byte, x float64, bits int) (_ []byte, isJSON bool) {
 	format := byte('f')
 	if size := math.Abs(x); size != 0 && size < 1e-6 || size >= 1e21 {
 		format = 'g'
 	}
-	return strconv.FormatFloat(x, format, -1, bits), !math.IsNaN(x) && !math.IsInf(x, 0)
+	return strconv.AppendFloat(dst, x, format, -1, bits), !math.IsNaN(x) && !math.IsInf(x, 0)
 }
 
-// escapeBytes writes the bytes that are not UTF-8 as \xAB.
-func escapeBytes(v []byte) string {
+// appendEscaped writes the bytes that are not UTF-8 as \xAB.
+func appendEscaped(dst, v []byte) []byte {
 	if utf8.Valid(v) {
-		return string(v)
+		return append(dst, v...)
 	}
-	var out []byte
 	for len(v) > 0 {
 		c, n := utf8.DecodeRune(v)
 		if c == utf8.RuneError && n == 1 {
-			out = fmt.Appendf(out, `\x%02X`, v[0])
+			dst = fmt.Appendf(dst, `\x%02X`, v[0])
 		} else {
-			out = append(out, v[:n]...)
+			dst = append(dst, v[:n]...)
 		}
 		v = v[n:]
 	}
-	return string(out)
+	return dst
 }

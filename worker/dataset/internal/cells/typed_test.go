@@ -58,7 +58,33 @@ func TestLeastDuration(t *testing.T) {
 
 func TestShownKeepsBytesThatAreNoText(t *testing.T) {
 	t.Parallel()
-	if got := escapeBytes([]byte("é\xff\x80a")); got != `é\xFF\x80a` {
+	if got := string(appendEscaped(nil, []byte("é\xff\x80a"))); got != `é\xFF\x80a` {
 		t.Error(got)
+	}
+}
+
+func TestContainersAreShownAsTheirJSON(t *testing.T) {
+	t.Parallel()
+	member := arrow.StructOf(arrow.Field{Name: `a"b`, Type: arrow.BinaryTypes.String, Nullable: true}, arrow.Field{Name: "x", Type: arrow.PrimitiveTypes.Float32, Nullable: true})
+	for typ, rows := range map[arrow.DataType][]string{
+		arrow.ListOf(arrow.PrimitiveTypes.Int64):               {`[1,null,-3]`, `[]`, `null`, `[7]`},
+		arrow.ListOf(arrow.ListOf(arrow.PrimitiveTypes.Uint8)): {`[[1],[],null,[2,3]]`},
+		arrow.ListOf(arrow.FixedWidthTypes.Date32):             {`["2026-09-22",null]`},
+		arrow.ListOf(member):                                   {`[{"a\"b":"<é\n","x":0.25},null]`, `[{"a\"b":null,"x":null}]`},
+	} {
+		a, _, err := array.FromJSON(memory.DefaultAllocator, typ, strings.NewReader("["+strings.Join(rows, ",")+"]"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		together := make([]string, len(rows))
+		ShowRows(together, 1, a, []int{0, 1, 2, 3}[:len(rows)])
+		for r, want := range rows {
+			if want == "null" {
+				want = ""
+			}
+			if got := Shown(a, r); got != want || together[r] != want {
+				t.Errorf("%s: %s alone and %s with the other rows, want %s", typ, got, together[r], want)
+			}
+		}
 	}
 }

@@ -48,12 +48,21 @@ type parser struct {
 	flat bool
 }
 
+// skipBlanks passes over blanks, and with commas over these too. strings.TrimLeft would build a set of them for every item.
+func (p *parser) skipBlanks(commas bool) {
+	for ; p.rest != ""; p.rest = p.rest[1:] {
+		if b := p.rest[0]; b != ' ' && b != '\t' && b != '\r' && b != '\n' && (b != ',' || !commas) {
+			return
+		}
+	}
+}
+
 // call matches how NumPy and Python begin a value that has a type of its own.
 var call = regexp.MustCompile(`^(np\.\w+|array|tensor|Decimal)\(`)
 
 // value reads the next one. A scalar without quotes goes up to one of ends, which is empty for a member.
 func (p *parser) value(ends string, depth int) (n Node, ok bool) {
-	p.rest = strings.TrimLeft(p.rest, blanks)
+	p.skipBlanks(false)
 	if p.rest == "" || depth > depthMax {
 		return n, false
 	}
@@ -134,7 +143,7 @@ func (p *parser) items(kind Kind, closer string, depth int) (n Node, ok bool) {
 		ends = p.endsOf(closer)
 	}
 	for {
-		p.rest = strings.TrimLeft(p.rest, ","+blanks)
+		p.skipBlanks(true)
 		if p.rest == "" || closer != "" && p.rest[0] == closer[0] {
 			p.rest, ok = strings.CutPrefix(p.rest, closer)
 			return n, ok
@@ -151,6 +160,10 @@ func (p *parser) items(kind Kind, closer string, depth int) (n Node, ok bool) {
 		item, ok := p.value(ends, depth)
 		if !ok {
 			return n, false
+		}
+		if n.Items == nil { // append would copy a long list several times
+			scalars, _ := cutAny(p.rest, "()[]{}")
+			n.Items = make([]Node, 0, 1+strings.Count(scalars, ","))
 		}
 		item.Name = name
 		n.Items = append(n.Items, item)

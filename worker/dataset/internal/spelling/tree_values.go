@@ -1,6 +1,7 @@
 package spelling
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
@@ -24,6 +25,7 @@ type Entry struct {
 
 // Entries returns the numbers of an object by their names, and those of a list by their places.
 func (n Node) Entries(parse decimal.Parser) (all []Entry, ok bool) {
+	all = slices.Grow(all, len(n.Items))
 	for at, item := range n.Items {
 		e := Entry{Key: item.Name}
 		if n.Kind == Array {
