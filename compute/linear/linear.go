@@ -113,28 +113,55 @@ func (r *Regression) Step(x Features, weights []float32, penalty float32) (gain 
 // Move is Step, but leaves the residuals as the quadratic approximation has them. A Step must follow. It also returns the
 // degrees of freedom: each weight counts by the share in which the records determine it, and not the penalty.
 func (r *Regression) Move(x Features, weights []float32, penalty float32) (gain, freedom float64) {
+	gain, freedom, _ = r.move(x, weights, penalty, float32(math.Inf(1)))
+	return gain, freedom
+}
+
+// StepCentered is Step for features of which most records have several, such as words. A frequent one acts much like the bias, so
+// alone it could hardly move. Each step therefore moves the bias too, which keeps the mean prediction. shift is the sum of these moves.
+func (r *Regression) StepCentered(x Features, weights []float32, penalty float32) (gain, freedom float64, shift float32) {
+	var total float64
+	for _, of := range r.Records {
+		total += float64(of.trains * of.Curvature)
+	}
+	gain, freedom, shift = r.move(x, weights, penalty, float32(total))
+	for i := range r.Records {
+		r.Records[i].Logit += shift
+	}
+	r.derive()
+	return gain, freedom, shift
+}
+
+// move takes the curvature of the bias, which stays as it is if that is infinite. The records do not get its shift.
+func (r *Regression) move(x Features, weights []float32, penalty, biasCurvature float32) (gain, freedom float64, shift float32) {
 	records := r.Records
 	for f, entries := range x.entries {
-		var slope, curvature float32
+		var slope, curvature, overlap float32
 		for _, e := range entries {
 			of := &records[e.record]
 			value := e.value * of.trains
-			slope, curvature = slope+float32(value*of.Residual), curvature+float32(value*of.Curvature*value)
+			bent := float32(value * of.Curvature)
+			slope += float32(value * of.Residual)
+			curvature += float32(bent * value)
+			overlap += bent
 		}
-		slope -= float32(penalty * weights[f])
-		most := 1 / x.largest[f] // the quadratic approximation holds only while no logit moves far
+		mean := overlap / biasCurvature
+		slope -= float32(penalty*weights[f]) + float32(shift*overlap)
+		curvature = max(0, curvature-float32(mean*overlap))
+		most := 1 / max(x.largest[f]-mean, mean) // the quadratic approximation holds only while no logit moves far
 		step := min(max(slope/(curvature+penalty), -most), most)
 		if step == 0 || step != step { // the sums of huge values overflow
 			continue
 		}
 		weights[f], gain = weights[f]+step, gain+float64(step*slope/2)
 		freedom += float64(curvature / (curvature + penalty))
+		shift -= float32(step * mean)
 		for _, e := range entries {
 			of, move := &records[e.record], float32(step*e.value)
 			of.Logit, of.Residual = of.Logit+move, of.Residual-float32(move*of.Curvature)
 		}
 	}
-	return gain, freedom
+	return gain, freedom, shift
 }
 
 // derive computes the residuals and curvatures from the logits.

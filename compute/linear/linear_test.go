@@ -20,3 +20,17 @@ func TestHeldOutRecordsGetTheOddsOfTheOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestAFeatureOfAllRecordsMovesWithTheBias(t *testing.T) {
+	// The feature is 9 or 11, and the odds are 2 to 3 or 3 to 2.
+	x := NewFeatures(1, make([]int32, 4), nil, []float32{9, 9, 11, 11})
+	r, weights := New(Target{Labels: []float32{0, 1, 0, 1}, Weights: []float32{3, 2, 2, 3}}, 0, nil), []float32{0}
+	var bias float32
+	for range 6 {
+		_, _, shift := r.StepCentered(x, weights, 1e-4)
+		bias += shift
+	}
+	if math.Abs(float64(weights[0])-math.Log(1.5)) > 1e-3 || math.Abs(float64(bias+11*weights[0]-r.Records[3].Logit)) > 1e-4 {
+		t.Errorf("got the weight %v, the bias %v and the records %+v", weights[0], bias, r.Records)
+	}
+}

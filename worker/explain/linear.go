@@ -83,6 +83,8 @@ type term struct {
 	keys        numbering.Keys
 	weights     []float32
 	penalty     float32
+	// several says that records have lists or texts.
+	several bool
 	// gain is by how much the last step has lowered the loss.
 	gain float64
 	// features replaces the three slices below when the fit begins.
@@ -163,6 +165,7 @@ func (l *baseline) fit(ctx context.Context) error {
 	// Fields with few values come first, or an id would take up their effects and be slow to give them back.
 	slices.SortStableFunc(l.terms, func(a, b *term) int { return len(a.keys.All) - len(b.keys.All) })
 	for _, t := range l.terms {
+		t.several = t.part == 0 && len(t.codes) > len(l.labels)
 		t.features = linear.NewFeatures(len(t.keys.All), t.codes, t.starts, t.values)
 		t.codes, t.starts, t.values = nil, nil, nil
 		t.weights = make([]float32, len(t.keys.All))
@@ -187,7 +190,13 @@ func (l *baseline) fit(ctx context.Context) error {
 				continue
 			}
 			var freedom float64
-			t.gain, freedom = fit.Move(t.features, t.weights, t.penalty)
+			if t.several {
+				var shift float32
+				t.gain, freedom, shift = fit.StepCentered(t.features, t.weights, t.penalty)
+				bias[0] += shift
+			} else {
+				t.gain, freedom = fit.Move(t.features, t.weights, t.penalty)
+			}
 			if sweep > 0 { // the first terms have taken up effects of the later ones
 				t.adaptPenalty(freedom)
 			}
