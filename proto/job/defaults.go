@@ -139,7 +139,7 @@ func (f Field) withDefaults() Field {
 		if f.Pooling == PoolingTFIDF {
 			setDefault(&f.MaxValues, 4096)
 		}
-		setDefault(&f.MaxValues, 256)
+		setDefault(&f.MaxValues, WordsDefault)
 	}
 	return f
 }

@@ -136,6 +136,23 @@ func TestOnlyManySilentValuesRaiseTheMinCount(t *testing.T) {
 	}
 }
 
+func TestWeighedListsWithoutEmbeddingsLearnFaster(t *testing.T) {
+	const tags = `spec.data.fields=[{name: user}, {name: tags, separator: "|", value_weight: 4}]`
+	for setting, want := range map[string]struct {
+		epochs int
+		factor float32
+	}{
+		"spec.model={name: lr}":                              {5, 5},
+		"spec.embedding.fields=[{name: tags, method: none}]": {30, 3},
+		"spec.embedding.fields=[{name: user, method: none}]": {30, 0},
+	} {
+		got := mustParse(t, "f", bare, tags, setting).ForRows(24_000).Spec.Train
+		if got.Epochs != want.epochs || got.LinearRateFactor != want.factor || (got.FrequentShare == 0) != (want.factor > 0) {
+			t.Errorf("%s: got %+v", setting, got)
+		}
+	}
+}
+
 func TestOnePassHasEnoughSteps(t *testing.T) {
 	for _, records := range []int64{200_000, 1_500_000, 30_000_000, 1_000_000_000} {
 		if steps := mustParse(t, "f", bare, "spec.train.epochs=1").ForRows(records).Steps(records); steps < leastSteps {

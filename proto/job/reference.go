@@ -206,6 +206,7 @@ var dataRules = map[string]rule{
 	"spec.data.fields[].common_words": means("With `pooling: tfidf`, the most frequent words in descending order, separated by spaces. `fathom init` lists them.").byDefault("all words are equally rare"),
 
 	"spec.data.fields[].min_count":    means("Overrides `spec.embedding.min_count` for this field. With 1, every value gets a row immediately.").in(0, embedding.MinCountMax).byDefault("`spec.embedding.min_count`"),
+	"spec.data.fields[].value_weight": means("Multiplies each value of a list or a text. Half the weight gives its first-order weights four times the L2 penalty. `fathom init` [chooses it](init.md#texts-and-tags).").in(0, 1000).byDefault("`1`"),
 	"spec.data.fields[].expire_steps": means("Overrides `spec.embedding.expire_steps` for this field.").in(0, embedding.ExpireStepsMax).byDefault("`spec.embedding.expire_steps`"),
 
 	"spec.data.fields[].vectors":        means("Initializes the field with [pretrained embeddings](embeddings.md#pretrained-embeddings). Their length becomes the embedding dimension of the field.").byDefault("none"),

@@ -24,7 +24,7 @@ var commonSettings = map[string]string{
 	"spec.data.label_delay":   "days column",
 	"spec.data.identity":      "columns",
 	"spec.data.tasks[]":       "name column type positive_label given loss classes item",
-	"spec.data.fields[]":      "name column key size weights without_keys pair type transform bins edge_weight part until time_format cross statistic separator pooling common_words max_values sequence padding share min_count unused clock fold_span scoring_value",
+	"spec.data.fields[]":      "name column key size weights without_keys pair type transform bins edge_weight part until time_format cross statistic separator pooling value_weight common_words max_values sequence padding share min_count unused clock fold_span scoring_value",
 	"spec.data.dense[]":       "name column size transform",
 	"spec.model":              "name embedding_dim hidden history history_length",
 	"spec.train":              "epochs batch_size seed seeds listwise",

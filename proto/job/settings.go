@@ -172,6 +172,7 @@ var settings = map[string]setting{
 	"spec.data.fields[].sequence":             {effect: otherNetwork},
 	"spec.data.fields[].share":                {effect: compared},
 	"spec.data.fields[].statistic":            {effect: otherValues},
+	"spec.data.fields[].value_weight":         {effect: otherValues},
 	"spec.data.fields[].time_format":          {effect: otherValues},
 	"spec.data.fields[].transform":            {effect: otherValues},
 	"spec.data.fields[].transform_by_default": {writer: byFathom, digest: neverCounts},

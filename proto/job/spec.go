@@ -240,6 +240,8 @@ type Field struct {
 	Separator string `json:"separator,omitempty"`
 	// Pooling of several values: mean (default), sum or PoolingTFIDF.
 	Pooling string `json:"pooling,omitempty"`
+	// ValueWeight multiplies each value of a list or a text; 0 stands for 1.
+	ValueWeight float32 `json:"value_weight,omitempty"`
 	// CommonWords are for PoolingTFIDF, separated by spaces, the most frequent first.
 	CommonWords string `json:"common_words,omitempty"`
 	// MaxValues bounds the values of one sample; more are cut off (default 64 of
@@ -273,6 +275,9 @@ type Field struct {
 
 // TypeText is the type of a field whose values are the words of a text.
 const TypeText = "text"
+
+// WordsDefault is how many words of a text count without PoolingTFIDF, unless the field has MaxValues.
+const WordsDefault = 256
 
 // PoolingTFIDF weighs the words of a text by their rarity, and gives all long texts the same norm.
 const PoolingTFIDF = "tfidf"

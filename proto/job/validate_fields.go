@@ -96,6 +96,9 @@ func (c *checker) kind(path string, f Field) {
 	if f.CommonWords != "" && f.Pooling != PoolingTFIDF {
 		c.fault(path+".common_words", "needs pooling: tfidf")
 	}
+	if f.ValueWeight != 0 && (f.Type == "numeric" || f.Crossed() || f.Sequence+f.Statistic+f.Part+f.Key != "") {
+		c.fault(path+".value_weight", "it is for a list or a text, and not for a number, cross, sequence, statistic, part or key: remove it")
+	}
 	switch f.Type {
 	case "numeric":
 		if f.Sequence != "" {

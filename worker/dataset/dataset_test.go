@@ -152,6 +152,14 @@ func TestEveryFileMapsItsOwnHeader(t *testing.T) {
 	}
 }
 
+func TestAValueWeightMultipliesAllButTheMissingValue(t *testing.T) {
+	t.Parallel()
+	s := mustOpen(t, "label,mean,one\n1,a|b,x\n0,,\n", newest("csv", job.Field{Name: "mean", Separator: "|", ValueWeight: 3}, job.Field{Name: "one", ValueWeight: 0.5}))
+	if got, want := all(t, s, "train").Weights, []float32{1.5, 1.5, 0.5, 1, 1}; !slices.Equal(got, want) {
+		t.Errorf("got the weights %v, want %v", got, want)
+	}
+}
+
 // Fault P02: very many values in a record.
 func TestSeveralValues(t *testing.T) {
 	t.Parallel()

@@ -78,6 +78,16 @@ var spellings = normal.New([]string{""}, job.RulesDefault)
 // Words yields the values that a text field makes of a text.
 func Words(text string) iter.Seq[string] { return tokens.Of(text) }
 
+// TFIDF returns what gives the values and weights of a text in a field with job.PoolingTFIDF. Each call replaces the results of the last.
+func TFIDF(commonWords string) func(text string) (values []string, weights []float64) {
+	rarity := tokens.NewRarity(commonWords)
+	var terms tokens.Terms
+	return func(text string) ([]string, []float64) {
+		rarity.Weigh(&terms, text)
+		return terms.Texts, terms.Weights
+	}
+}
+
 // AmountForm returns the job.Field.Forms of a numeric field that reads amounts with a currency or percent sign, or with commas
 // between their thousands.
 func AmountForm(unit string) string { return spelling.Amount + unit }

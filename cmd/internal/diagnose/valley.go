@@ -127,7 +127,7 @@ func (v *Valley) WriteAverage(ctx context.Context, dir string) (*artifact.Manife
 // fieldsOf are the fields of a job as far as records that were read for it depend on them.
 func fieldsOf(j *job.Job) (all []job.Field) {
 	for _, f := range j.Spec.Data.ResolvedFields() {
-		all = append(all, job.Field{Name: f.Name, Type: f.Type, Transform: f.Transform, Pooling: f.Pooling, Share: f.Share,
+		all = append(all, job.Field{Name: f.Name, Type: f.Type, Transform: f.Transform, Pooling: f.Pooling, ValueWeight: f.ValueWeight, Share: f.Share,
 			Bins: f.Bins, Edges: f.Edges, Mean: f.Mean, Deviation: f.Deviation, Part: f.Part, Until: f.Until, Cross: f.Cross, Statistic: f.Statistic})
 	}
 	return all

@@ -52,7 +52,7 @@ func (b *builder) setLists(names []string) error {
 		if f.Type == job.TypeText {
 			return fmt.Errorf("%w: field %s is a text, and ONNX has no operator that finds the same words: use fathom serve, or train on a column of words with a separator", ErrOptions, f.Name)
 		}
-		if hasTexts(f) && f.Key == "" && (f.Sequence+f.Separator+f.Weights != "" || slices.Contains(strings.Split(f.Forms, ","), "list") || isSparse(b.job.Spec.Data.Format)) {
+		if hasTexts(f) && f.Key == "" && (f.Sequence+f.Separator+f.Weights != "" || f.ValueWeight != 0 || slices.Contains(strings.Split(f.Forms, ","), "list") || isSparse(b.job.Spec.Data.Format)) {
 			b.lists[f.Name] = true
 		}
 	}
@@ -269,6 +269,9 @@ func (b *builder) listInput(i int, f job.Field) bag {
 			given = b.signedLog(given)
 		}
 		weights = b.Do("Mul", weights, given)
+	}
+	if f.ValueWeight != 0 {
+		weights = b.Do("Mul", weights, b.Scalar(f.ValueWeight))
 	}
 	if f.Pooling != "sum" {
 		weights = b.Do("Div", weights, b.Do("Max", n, one))

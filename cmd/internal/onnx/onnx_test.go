@@ -288,6 +288,7 @@ func TestScoresAreThoseOfPredict(t *testing.T) {
 		"bf16":             {"spec.train.compute=bf16", "spec.model.hidden=[8, 8]"},
 		"negatives":        {"spec.data.negative_rate=0.1"},
 		"missing":          {`spec.data.missing=["-2", "i2", "1000"]`},
+		"value weights":    {"spec.data.fields[0].value_weight=0.5", "spec.data.fields[2].value_weight=3"},
 		"sum":              {"spec.data.fields[2].pooling=sum"},
 		"f16":              {"spec.embedding.precision=f16"},
 		"f8":               {"spec.embedding.precision=f8"},

@@ -617,6 +617,13 @@ spec:
                             and the identity of a record can still use it. A search
                             sets it.
                           type: boolean
+                        value_weight:
+                          description: Multiplies each value of a list or a text.
+                            Half the weight gives its first-order weights four times
+                            the L2 penalty. `fathom init` chooses it.
+                          maximum: 1000
+                          minimum: 0
+                          type: number
                         vectors:
                           description: Initializes the field with pretrained embeddings.
                             Their length becomes the embedding dimension of the field.

@@ -14,7 +14,7 @@ func (v *Values) AddInts(column int, values []byte) error {
 	slow := v.keeps(column) || v.DenseSize(column) > 0 || v.Unpacks(column) || v.ageOf(column) != ""
 	for _, i := range v.readers[column] {
 		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
-		slow = slow || f.Sequence || f.Numeric || f.Words || f.Part != "" || f.Speller != nil || len(f.Absent) > 0 || len(c.Ends) > 0 || len(c.Weights) > 0 // more than keys
+		slow = slow || f.Sequence || f.Numeric || f.Words || f.Part != "" || f.Speller != nil || f.ValueWeight != 0 || len(f.Absent) > 0 || len(c.Ends) > 0 || len(c.Weights) > 0 // more than keys
 	}
 	if slow {
 		for ; len(values) >= 8; values = values[8:] {

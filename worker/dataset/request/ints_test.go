@@ -36,8 +36,10 @@ model: {name: fm}}}`), nil)
 	for _, test := range []struct {
 		missing []string
 		keep    bool
-	}{{nil, false}, {[]string{"-7"}, false}, {nil, true}} {
+		weight  float32
+	}{{nil, false, 0}, {[]string{"-7"}, false, 0}, {nil, true, 0}, {nil, false, 3}} {
 		d := j.Spec.Data
+		d.Fields[1].ValueWeight = test.weight
 		d.Missing = test.missing
 		v, err := request.NewValues(d)
 		if err != nil {

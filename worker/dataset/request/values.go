@@ -164,7 +164,8 @@ func (v *Values) Add(column int, x Value) error {
 			v.e.AddBracketed(0, i, f, c, cells.UnsafeString(x.text))
 			c.Finish(f, from)
 		default:
-			c.One(v.key(f, x), 1)
+			k := v.key(f, x)
+			c.One(k, f.WeightOf(k))
 		}
 	}
 	return v.fault(column)

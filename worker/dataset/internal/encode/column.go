@@ -118,6 +118,11 @@ func (c *Column) Span(r int) (lo, hi int) {
 // their number.
 func (c *Column) Finish(f *schema.Field, from int) {
 	n := len(c.Keys) - from
+	if f.ValueWeight != 0 {
+		for i := from; i < len(c.Keys); i++ {
+			c.Weights[i] *= f.ValueWeight
+		}
+	}
 	if n == 0 {
 		c.Keys = append(c.Keys, f.Hash.Missing())
 		c.Weights = append(c.Weights, 1)

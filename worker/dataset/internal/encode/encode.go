@@ -244,7 +244,15 @@ func (e *Encoder) encodeColumn(i int, f *schema.Field, a arrow.Array) error {
 	if f.Bracketed && cells.TextOf(a) != nil {
 		return e.encodeSplit(i, f, c, a, e.AddBracketed)
 	}
-	return e.encodeCategories(i, f, c, a)
+	err := e.encodeCategories(i, f, c, a)
+	if err == nil && f.ValueWeight != 0 { // a single value weighs as much as a list of one
+		c.WriteOut()
+		c.weighed(len(c.Keys))
+		for r, k := range c.Keys {
+			c.Weights[r] = f.WeightOf(k)
+		}
+	}
+	return err
 }
 
 // encodeNumbers encodes a numeric field.

@@ -61,6 +61,8 @@ type Field struct {
 	// Pair is job.Field.Pair.
 	Pair    []string
 	Without map[shard.Key]bool
+	// ValueWeight multiplies the values of a list or a text; 0 stands for 1.
+	ValueWeight float32
 	// Rarity is nil unless the pooling is job.PoolingTFIDF.
 	Rarity *tokens.Rarity
 	// Forms are those that the values had in training, where the job knows them. Speller rewrites values into them, or is nil.
@@ -346,6 +348,7 @@ func newField(j job.Field) (Field, error) {
 	if f.Transform, known = transforms[j.Transform]; !known {
 		return fail("transform %q is none of none, log, bucket, quantile, standard", j.Transform)
 	}
+	f.ValueWeight = j.ValueWeight
 	switch j.Pooling {
 	case "", "mean":
 	case "sum":
@@ -375,3 +378,11 @@ func (s *Schema) HeldOut(split string) bool {
 
 // Sparse reports whether a format is one of sparseDialect.
 func Sparse(format string) bool { return job.FormatNamed(format).Sparse() }
+
+// WeightOf returns the weight of the only value that a categorical field has in a record.
+func (f *Field) WeightOf(k shard.Key) float32 {
+	if f.ValueWeight == 0 || k == f.Hash.Missing() {
+		return 1
+	}
+	return f.ValueWeight
+}
