@@ -100,9 +100,7 @@ func (d *Draft) choose(s *sample) {
 	members := c.membersOf(singles)
 	terms := len(c.model.terms)
 	crosses := c.findCrosses(members)
-	if len(c.model.terms) == terms { // no cross has helped, not even one that was left to the network
-		c.settleLinear(made, singles, sparse)
-	}
+	c.settleModel(made, singles, sparse, len(c.model.terms) > terms)
 	for _, cross := range crosses {
 		made = append(made, c.fieldOf(cross))
 	}

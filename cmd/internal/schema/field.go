@@ -25,6 +25,8 @@ type field struct {
 	settled bool
 	// free marks a text that stays only if its words help.
 	free bool
+	// firstOrder marks a field of a network that gets no embedding.
+	firstOrder bool
 	// dense marks a cross whose values are frequent enough to be learned in a part of the time.
 	dense bool
 	of    *column // nil if it reads none

@@ -51,7 +51,7 @@ func TestJobsRunFromAnotherDirectory(t *testing.T) {
 		"encoding":        {text: lines("label,city\n", func(i int) string { return []string{",\x93\x8c", ",\x91\xe5"}[i%2] }), encoding: "shift_jis", want: []string{"encoding: shift_jis"}},
 		"Spark":           {text: lines("label,q\n", func(i int) string { return []string{`,"tv 55\""`, ",shoes"}[i%2] }), want: []string{"quotes: backslash"}},
 		"title":           {text: lines("Report\n\nlabel;user;city\n", func(i int) string { return fmt.Sprintf(";u%d;c%d", i%5, i%2) }), want: []string{"{name: city}"}},
-		"lists with bars": {text: lines("label,tags\n", func(i int) string { return fmt.Sprintf(",a%d|b%d|c%d", i%3, i%4, i%5) }), want: []string{`{name: tags, separator: "|"}`}},
+		"lists with bars": {text: lines("label,tags\n", func(i int) string { return fmt.Sprintf(",a%d|b%d|c%d", i%3, i%4, i%5) }), want: []string{`{name: tags, separator: "|", value_weight:`}},
 		"ending comma":    {text: lines("label,user,\n", func(i int) string { return user(i) + "," }), want: []string{"{name: user}"}},
 		"a name twice":    {text: lines("label,user,x,x\n", func(i int) string { return user(i) + ",1,2" }), want: []string{"left out: x: several columns have this name"}},
 		"day first": {text: lines("label,user,date\n", func(i int) string { return user(i) + fmt.Sprintf(",%02d/04/2026", 1+i/20) }),

@@ -55,13 +55,13 @@ func TestListsAreFoundByTheLabel(t *testing.T) {
 	for _, separator := range []string{"|", ",", " ", "\x02", "_", "->", "、"} {
 		for _, draw := range []func(*rand.Rand) (string, float64){tags("%d", separator, 1, 4, 1), tags("t%d", separator, 5, 13, 1)} {
 			d := draftOf(t, "x", Options{}, draw)
-			wantInJob(t, d, "{name: x, separator: "+quote(separator)+"}")
+			wantInJob(t, d, "{name: x, separator: "+quote(separator)+", ")
 			if err := d.Unanswered(); err != nil {
 				t.Error(err)
 			}
 		}
 	}
-	wantInJob(t, draftOf(t, "x", Options{}, tags("#sci-fi %d", "|", 5, 13, 1)), `{name: x, separator: "|"}`)
+	wantInJob(t, draftOf(t, "x", Options{}, tags("#sci-fi %d", "|", 5, 13, 1)), `{name: x, separator: "|", `)
 	wantInJob(t, draftOf(t, "x", Options{}, tags("%d", "|", 5, 13, 0)), "left out: x")
 }
 

@@ -50,6 +50,9 @@ func Propose(ctx context.Context, short *job.Job, flags Options) (text []byte, s
 	if d.linearPrior > 0 && (d.fields == nil || ownModel) { // a linear model might lack what they set
 		d.linearPrior, d.shallow, d.unpaired = 0, false, false
 	}
+	for i := range d.fields {
+		d.fields[i].firstOrder = d.fields[i].firstOrder && !ownModel
+	}
 	if given.Holdout != nil || given.InTime() {
 		d.data.Holdout = nil
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/fathom-train/fathom/compute/linear"
 	"github.com/fathom-train/fathom/proto/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -109,26 +108,16 @@ func (c *chooser) settleTexts() {
 	}
 }
 
-// lists has the codes of record r, which are below values, from starts[r] to starts[r+1].
-type lists struct {
-	codes, starts []int32
-	values        int
-}
-
 // lists codes the values of a field with a separator, or the words of a text.
 func (s *sample) lists(f field) lists {
-	all, known := lists{starts: []int32{0}}, map[string]int32{}
+	all := lists{starts: []int32{0}}
+	var known textCodes
 	var words []string
 	coded := mapped(f.of, s.rows, func(text string) []int32 {
 		words = appendFirstValues(words[:0], text, f.Separator)
 		codes := make([]int32, len(words))
 		for i, word := range words {
-			code, ok := known[word]
-			if !ok {
-				code = int32(len(known))
-				known[word] = code
-			}
-			codes[i] = code
+			codes[i] = known.add(word)
 		}
 		return codes
 	})
@@ -136,28 +125,8 @@ func (s *sample) lists(f field) lists {
 		all.starts = append(all.starts, all.starts[r]+int32(len(codes)))
 	}
 	all.codes = slices.Concat(coded...)
-	all.values = len(known)
+	all.values = len(known.distinct)
 	return all
-}
-
-// listStep is bestStep for a term with several values in a record. These overlap, so it has to be fitted.
-func (m *additive) listStep(l lists) newtonStep {
-	const penalty = 8
-	features := linear.NewFeatures(l.values, l.codes, l.starts, nil)
-	var slope, bend float64
-	for _, o := range m.outputs {
-		for k := range folds {
-			after := o.regression(k)
-			after.Step(features, make([]float32, l.values), penalty)
-			for i, r := range o.held {
-				if step := after.Records[i].Logit - o.logits[i][k]; int(m.fold[i]) == k {
-					slope += float64(r.residual * step)
-					bend += float64(r.curvature * step * step)
-				}
-			}
-		}
-	}
-	return newtonStep{slope: slope, bend: bend}
 }
 
 // explained returns the share of the held-out labels' variation that a step from a constant prediction explains, at its best length.

@@ -39,11 +39,14 @@ func (d *Draft) YAML(name string) []byte {
 	if d.minCount > 0 {
 		w.line(1, fmt.Sprintf("embedding: {min_count: %d}  # rarer values say nothing about the label", d.minCount))
 	}
+	d.writeFirstOrder(w)
 	w.line(1, "train:")
 	w.line(2, "restore_best: true  # keeps the best model; training ends when the validations no longer improve")
 	w.line(2, "final_stage: {}  # once the model is scored, it trains on the held-out records too, but never on test files")
 	if d.linearPrior > 0 {
-		w.line(2, fmt.Sprintf("linear_prior: %v  # rare ids differ much, and no interaction of fields was found; choose again with fathom init as the log grows", d.linearPrior))
+		w.line(2, fmt.Sprintf("linear_prior: %v  # no interaction of fields was found; choose again with fathom init as the data grow", d.linearPrior))
+	}
+	if d.linearPrior > 0 && d.clock != "" {
 		w.line(2, "monitor: {metric: auc}  # new ids shift the mean prediction, which the calibration corrects; the log loss would stop too early")
 	}
 	if d.listwise {
@@ -179,6 +182,7 @@ func settings(f job.Field) mapping {
 		{"scoring_value", f.ScoringValue}} {
 		m.set(s.name, s.value)
 	}
+	m.set("value_weight", f.ValueWeight)
 	m.set("size", f.Size)
 	m.set("max_values", f.MaxValues)
 	m.set("pair", f.Pair)
