@@ -19,44 +19,56 @@ import (
 const (
 	shortRowsMin  = 1024
 	shortRowsMax  = 8192
-	shortSlotBits = 11
+	shortSlotBits = 13
 )
 
 // shortTexts finds the repeats among texts of up to eight bytes. It may miss some, which only costs time.
 type shortTexts struct {
-	slots [1 << shortSlotBits]shortSlot
+	// slots has the latest entry with each hash of a word. words and rows are by entry.
+	slots [1 << shortSlotBits]uint16
+	words []uint64
 	rows  []int32
 	// byKey is a hash table of 1 + an entry, and same has the first entry with the key of each.
 	byKey [4 * shortRowsMax]uint16
 	same  []int32
 }
 
-type shortSlot struct {
-	text uint64
-	size int32 // of the text, plus one
-	code int32
-}
+// A short text is one word, whose highest byte is its length plus 1. A text of eight bytes needs that byte itself, so it counts as
+// short only if the byte is larger than any such mark. Any other text gets its row as a word, whose highest byte is 0.
+var (
+	shortMasks = [...]uint64{0, 1<<8 - 1, 1<<16 - 1, 1<<24 - 1, 1<<32 - 1, 1<<40 - 1, 1<<48 - 1, 1<<56 - 1, 1<<64 - 1}
+	shortMarks = [...]uint64{1 << 56, 2 << 56, 3 << 56, 4 << 56, 5 << 56, 6 << 56, 7 << 56, 8 << 56, 0}
+	shortLeast = [...]uint64{8: 9 << 56}
+)
 
 // number writes the entry of every row to codes, and returns the first row of each entry.
 func (s *shortTexts) number(codes []int32, a *array.Binary) []int32 {
 	clear(s.slots[:])
 	s.rows = slices.Grow(s.rows[:0], len(codes))[:len(codes)]
-	offsets, data, n := a.ValueOffsets()[:len(codes)+1], a.ValueBytes(), int32(0)
-	rows, first := s.rows, offsets[0]
+	s.words = slices.Grow(s.words[:0], len(codes))[:len(codes)]
+	offsets, data, n := a.ValueOffsets()[:len(codes)+1], a.ValueBytes(), 0
+	rows, words, first := s.rows[:len(codes)], s.words[:len(codes)], offsets[0]
 	for r := range codes {
-		code, isNew := n, int32(1)
-		if at, size := int(offsets[r]-first), offsets[r+1]-offsets[r]; size <= 8 && at+8 <= len(data) {
-			text := binary.LittleEndian.Uint64(data[at:at+8:at+8]) & (1<<(8*uint(size)) - 1)
-			slot := &s.slots[text*0x9e3779b97f4a7c15>>(64-shortSlotBits)]
-			differs := (slot.text ^ text) | uint64(slot.size^(size+1))
-			isNew = int32((differs | -differs) >> 63) // a branch would often be mispredicted
-			code = slot.code ^ (slot.code^n)&-isNew
-			*slot = shortSlot{text, size + 1, code}
+		word := uint64(r)
+		if at, size := int(offsets[r]-first), uint(offsets[r+1]-offsets[r]); size <= 8 && at+8 <= len(data) {
+			if text := binary.LittleEndian.Uint64(data[at:at+8:at+8])&shortMasks[size] | shortMarks[size]; text >= shortLeast[size] {
+				word = text
+			}
 		}
-		codes[r], rows[n] = code, int32(r)
+		// Every row is written as the next entry, and stays there only if it is new. A branch would often be mispredicted.
+		words[n], rows[n] = word, int32(r)
+		slot := &s.slots[word*0x9e3779b97f4a7c15>>(64-shortSlotBits)]
+		code := int(*slot)
+		differs := words[code] ^ word
+		code ^= (code ^ n) & int(int64(differs|-differs)>>63)
+		*slot, codes[r] = uint16(code), int32(code)
+		isNew := 0
+		if code == n {
+			isNew = 1
+		}
 		n += isNew
 	}
-	return s.rows[:n]
+	return rows[:n]
 }
 
 // unite gives one code to all entries with the same key. That is cheaper here than in the builder, which has a hash table for
