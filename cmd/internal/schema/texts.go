@@ -14,20 +14,33 @@ type textCodes struct {
 }
 
 type textSlot struct {
-	hash  uint32
+	word  uint64
 	after int32 // the code plus 1, and 0 in a free slot
 }
 
 // textSeed decides only where the slots lie, and not the codes.
 var textSeed = maphash.MakeSeed()
 
-func hashOfText(text string) uint32 { return uint32(maphash.String(textSeed, text)) }
+// shortText is the length up to which no two texts have the same word.
+const shortText = 7
+
+// wordOf returns the bytes of a short text behind a 1. For any other text it returns a hash, whose highest bit is set.
+func wordOf(text string) uint64 {
+	if len(text) > shortText {
+		return maphash.String(textSeed, text) | 1<<63
+	}
+	word := uint64(1)
+	for _, b := range []byte(text) {
+		word = word<<8 | uint64(b)
+	}
+	return word
+}
 
 // slot returns that of a text, which is free if the text is new.
-func (m *textCodes) slot(text string, hash uint32) *textSlot {
-	for at := int(hash); ; at++ {
+func (m *textCodes) slot(text string, word uint64) *textSlot {
+	for at := int(word * 0x9e3779b97f4a7c15 >> 40); ; at++ {
 		s := &m.slots[at&(len(m.slots)-1)]
-		if s.after == 0 || s.hash == hash && m.distinct[s.after-1] == text {
+		if s.after == 0 || s.word == word && (len(text) <= shortText || m.distinct[s.after-1] == text) {
 			return s
 		}
 	}
@@ -38,7 +51,7 @@ func (m *textCodes) codeOf(text string) int32 {
 	if len(m.slots) == 0 {
 		return -1
 	}
-	return m.slot(text, hashOfText(text)).after - 1
+	return m.slot(text, wordOf(text)).after - 1
 }
 
 // add returns the code of a text, and gives a new text the next one.
@@ -46,11 +59,11 @@ func (m *textCodes) add(text string) int32 {
 	if 2*len(m.distinct) >= len(m.slots) {
 		m.grow()
 	}
-	hash := hashOfText(text)
-	s := m.slot(text, hash)
+	word := wordOf(text)
+	s := m.slot(text, word)
 	if s.after == 0 {
 		m.distinct = append(m.distinct, text)
-		*s = textSlot{hash, int32(len(m.distinct))}
+		*s = textSlot{word, int32(len(m.distinct))}
 	}
 	return s.after - 1
 }
@@ -61,7 +74,7 @@ func (m *textCodes) grow() {
 	m.distinct = slices.Grow(m.distinct, len(m.slots)/2-len(m.distinct))
 	for _, s := range old {
 		if s.after > 0 {
-			*m.slot(m.distinct[s.after-1], s.hash) = s
+			*m.slot(m.distinct[s.after-1], s.word) = s
 		}
 	}
 }

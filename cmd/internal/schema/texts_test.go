@@ -13,7 +13,7 @@ func TestAColumnCountsItsTextsAsAMapDoes(t *testing.T) {
 	var texts, distinct []string
 	counts := map[string]int{}
 	for range 20_000 {
-		text := fmt.Sprint("v", r.IntN(1+r.IntN(9000)))
+		text := fmt.Sprint([]string{"v", "\x00", "value"}[r.IntN(3)], r.IntN(1+r.IntN(9000)))
 		if r.IntN(10) == 0 {
 			text = ""
 		}
