@@ -94,6 +94,8 @@ type Spec struct {
 	MinCount int64 `json:"min_count,omitempty"`
 	// ExpireSteps is after how many steps without its value a row leaves; 0: it stays.
 	ExpireSteps int64 `json:"expire_steps,omitempty"`
+	// CountFirst lets the workers decide MinCount before the first step.
+	CountFirst bool `json:"count_first,omitempty"`
 	// ExactCounts keeps the tables from counting their rare values in Sketches, which the first pass sizes.
 	ExactCounts bool     `json:"exact_counts,omitempty"`
 	Sketches    []Sketch `json:"sketches,omitempty"`

@@ -83,24 +83,28 @@ func (b *site) readColumn(column string, dim int) (op, error) {
 		return op{}, errors.New("the blocks that read one column must agree on field_aware; give this one another column")
 	}
 	fields, err := b.chosen(b.sig.Fields, "spec.data.fields")
+	if err != nil {
+		return op{}, err
+	}
+	b.in[0] = b.scaled(b.in[0])
 	for _, f := range fields {
 		b.net.pooled[f] = true
 	}
 	var spans []span
 	var zero []bool
 	for _, f := range fields {
-		spans = append(spans, span{port: f, first: f * dim, n: dim})
+		spans = append(spans, span{port: f, first: b.placeIn(b.in[0], f) * dim, n: dim})
 		for d := 0; d < dim && column == Embedding && b.sig.Used != nil; d++ {
 			zero = append(zero, !b.sig.Used[f*dim+d])
 		}
 	}
-	if len(b.Fields) == 0 && len(fields) == len(b.sig.Fields) {
+	if len(b.Fields) == 0 && len(fields) == b.in[0].fields {
 		b.in[0].zero = zero
-		return op{shape: b.in[0].shape}, err
+		return op{shape: b.in[0].shape}, nil
 	}
 	o := pick(shape{len(fields), dim}, b.in[0].width(), spans)
 	o.zero = zero
-	return o, err
+	return o, nil
 }
 
 func buildDense(b *site) (op, error) {

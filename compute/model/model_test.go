@@ -104,6 +104,7 @@ func specs() []Spec {
 		{Name: "fm", EmbeddingDim: 5},
 		{Name: "deepfm", EmbeddingDim: 4, Hidden: []int{9, 5}},
 		{Name: "deepfm", EmbeddingDim: 3, Hidden: []int{20, 7, 6}, BatchNorm: true, Dropout: 0.25},
+		{Name: "deepfm", EmbeddingDim: 4, Hidden: []int{9}, FieldScales: true},
 	}...)
 }
 

@@ -95,6 +95,14 @@ func vectorAxis(name string, size int) (names axis) {
 	return names
 }
 
+// vectorOf names the numbers that a field has in a column.
+func (a Axes) vectorOf(column, field string, width int) axis {
+	if slices.Contains(a.silent, field) {
+		field += silentMark
+	}
+	return vectorAxis(column+" "+field, width)
+}
+
 // vectorsOf returns the name of the first number of each vector.
 func vectorsOf(in ...axis) axis {
 	return slices.DeleteFunc(slices.Concat(in...), func(name string) bool { return !strings.HasSuffix(name, "/0") })
@@ -109,10 +117,7 @@ func (a Axes) nameParts(b placed, in []axis) (names axis) {
 			column = Linear
 		}
 		for _, field := range b.fields {
-			if slices.Contains(a.silent, field) {
-				field += silentMark
-			}
-			names = append(names, vectorAxis(column+" "+field, b.width/len(b.fields))...)
+			names = append(names, a.vectorOf(column, field, b.width/len(b.fields))...)
 		}
 	case poolBlock.name:
 		return in[0]

@@ -166,7 +166,7 @@ func TestTowerOfTheContextRunsOnce(t *testing.T) {
 
 func TestDescribedBlocksAreTheSameModel(t *testing.T) {
 	forEachSpec(t, func(t *testing.T, s Spec) {
-		builtIn, custom := newBatchOf(t, s, rich(), 9), Spec{Name: Custom, EmbeddingDim: s.EmbeddingDim, FixedBatchNorm: s.FixedBatchNorm}
+		builtIn, custom := newBatchOf(t, s, rich(), 9), Spec{Name: Custom, EmbeddingDim: s.EmbeddingDim, FixedBatchNorm: s.FixedBatchNorm, FieldScales: s.FieldScales}
 		for _, b := range Describe(builtIn.model) {
 			custom.Blocks = append(custom.Blocks, b.Block)
 		}

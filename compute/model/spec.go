@@ -47,6 +47,10 @@ type Spec struct {
 	TowerWidth    int    `json:"tower_width,omitempty"`
 	NormPlacement string `json:"norm_placement,omitempty"`
 
+	// FieldScales and CenterGradients add a step behind the embedding tables: see scales.go.
+	FieldScales     bool `json:"field_scales,omitempty"`
+	CenterGradients bool `json:"center_gradients,omitempty"`
+
 	// FMFields names the fields whose pairs the factorization machine multiplies (deepfm; default all), and FMScale
 	// multiplies their sum (default 1).
 	FMFields []string `json:"fm_fields,omitempty"`
@@ -244,6 +248,7 @@ func (s Spec) HasStatistics() bool {
 // AsScored returns the model whose forward pass in training computes what this one computes in scoring.
 func (s Spec) AsScored() Spec {
 	s.Dropout, s.Dropout2, s.FixedBatchNorm, s.Blocks = 0, 0, true, slices.Clone(s.Blocks)
+	s.CenterGradients = false // the backward pass then gives the true gradients too
 	for i := range s.Blocks {
 		s.Blocks[i].Dropout, s.Blocks[i].OutputDropout = 0, 0
 	}

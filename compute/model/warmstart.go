@@ -63,6 +63,7 @@ func unnamedAxes(m Model) Axes {
 
 // nameBlocks passes names through the network. own names the results that are more than a copy of the block's inputs.
 func (a Axes) nameBlocks(own func(b placed, in []axis) axis) {
+	a.nameScales()
 	results := map[string]axis{}
 	for _, b := range a.net.blocks {
 		var in []axis

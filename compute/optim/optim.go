@@ -63,6 +63,9 @@ func New(c Config) (Optimizer, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
+	if c.Counts() {
+		return &Counted{c}, nil
+	}
 	d, _ := find(c.Name)
 	o := d.build(c)
 	if c.AverageSteps > 0 {

@@ -17,7 +17,7 @@ func withMoments(c Config) Optimizer {
 // HasMoments reports whether the optimizer has a first and a second moment, and so can be RowWise.
 func (c Config) HasMoments() bool {
 	d, _ := find(c.Name)
-	return d.has("row_wise")
+	return d.has("row_wise") && !c.Counts()
 }
 
 // Slots is one first moment for each weight, and the second moment.

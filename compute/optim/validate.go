@@ -75,8 +75,11 @@ func (c Config) together(fault func(format string, args ...any)) {
 	if c.TrustMax != 0 && c.TrustMin > c.TrustMax {
 		fault("trust_min: %v is above trust_max %v", c.TrustMin, c.TrustMax)
 	}
-	if c.Version > NewestVersion {
-		fault("version: %d is unknown: use 1 or %d, or upgrade fathom", c.Version, NewestVersion)
+	if c.Version > CountingVersion {
+		fault("version: %d is unknown: use 1 to %d, or upgrade fathom", c.Version, CountingVersion)
+	}
+	if c.Counts() {
+		c.checkCounted(fault)
 	}
 	if c.Nesterov && c.Momentum == 0 {
 		fault("nesterov: needs a momentum")

@@ -127,7 +127,7 @@ func (s *Spec) prepareWithoutRules() []string {
 	if s.Train.Mode != ModeAsync {
 		setDefault(&s.Train.PipelineDepth, new(0))
 	}
-	setDefault(&s.Train.Optimizer.Version, optim.NewestVersion)
+	setDefault(&s.Train.Optimizer.Version, optim.DefaultVersion)
 	if dense := s.Train.DenseOptimizer; dense != nil {
 		setDefault(&dense.Version, s.Train.Optimizer.Version)
 	}

@@ -45,9 +45,9 @@ const (
 )
 
 var versionRules = []defaultRule{
-	{rowOptimizer + autoVersion, always("2"), "A step then costs only the rows that its batch reads.", func(resolver) any { return optim.NewestVersion }},
+	{rowOptimizer + autoVersion, always("2"), "A step then costs only the rows that its batch reads.", func(resolver) any { return optim.DefaultVersion }},
 	{denseOptimizer + autoVersion, always("2"), "The moments of unused weights must not become subnormal numbers, which are slow.",
-		func(resolver) any { return optim.NewestVersion }},
+		func(resolver) any { return optim.DefaultVersion }},
 }
 
 var lengthRules = []defaultRule{

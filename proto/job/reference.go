@@ -329,7 +329,7 @@ func optimizerRules(path string) map[string]rule {
 	of := func(setting string) string { return " (" + optim.With(setting) + ")." }
 	return map[string]rule{
 		path + ".name":          means("The optimization algorithm: " + optim.About() + ".").of(optim.Names()...),
-		path + ".version":       means("The version of the optimizer's arithmetic. Version 2 sets tiny numbers to zero, and lets lamb, adam and adamw [catch up on a row's missed steps](optimizers.md#weight-decay-for-rare-values) in closed form. Version 1 replays those steps exactly, which is much slower for large tables.").in(0, optim.NewestVersion).byDefault("`2`"),
+		path + ".version":       means("The version of the optimizer's arithmetic. Version 2 sets tiny numbers to zero, and lets lamb, adam and adamw [catch up on a row's missed steps](optimizers.md#weight-decay-for-rare-values) in closed form. Version 1 replays those steps exactly, which is much slower for large tables.").in(0, optim.DefaultVersion).byDefault("`2`"),
 		path + ".learning_rate": means("The learning rate.").byDefault(optim.Defaults("learning_rate")),
 		path + ".beta1":         means("The decay rate of the moving average of gradients" + of("beta1")).byDefault("`0.9`"),
 		path + ".look_ahead":    means("[Corrects for stale gradients](optimizers.md#stability) by keeping the weights this many steps ahead along the momentum"+of("look_ahead")).in(0, 64).byDefault("`0`"),
