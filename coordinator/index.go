@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -198,8 +199,7 @@ func (l *leader) nextIndexStep(r *run, pass *firstPass, join *proto.IndexMessage
 	now, round, worker := time.Now(), pass.round, join.GetNode()
 	var workers []string
 	for _, n := range l.live(roleWorker, now) {
-		// Those that have not joined yet are about to, unless they have their data.
-		if shape, joined := r.passes.shapes[n.name]; n.worker(r.id()).GetData() == nil && !n.unfit(now) && (!joined || shape == join.GetShape()) {
+		if !n.unfit(now) && r.takesPart(n, join.GetShape()) {
 			workers = append(workers, n.name)
 		}
 	}
@@ -240,6 +240,15 @@ func (l *leader) nextIndexStep(r *run, pass *firstPass, join *proto.IndexMessage
 		}
 		return nil
 	}}, nil
+}
+
+// takesPart reports whether a worker has joined the pass of a shape, or is about to.
+func (r *run) takesPart(n *node, shape string) bool {
+	if strings.HasPrefix(shape, control.CountingShape) {
+		return r.lanes != nil && len(r.lanes.Of(n.name)) > 0
+	}
+	own, joined := r.passes.shapes[n.name]
+	return n.worker(r.id()).GetData() == nil && (!joined || own == shape)
 }
 
 // detail says how far the pass is; "" unless one is under way.

@@ -124,7 +124,8 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 	if err != nil {
 		return nil, err
 	}
-	p.origin.Rearranged = len(moves) > 0 || shape.job != nil || next.Spec.Data.VectorsOpen() // wide vectors widen the embedding
+	p.origin.Rearranged = len(moves) > 0 || shape.job != nil || before.Spec.Model.FieldScales ||
+		next.Spec.Data.VectorsOpen() // wide vectors widen the embedding
 	some := shape.job != nil
 	for _, part := range of.Inherit(layout.checkpointSchema()) {
 		some = some || part.Weights > 0

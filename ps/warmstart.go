@@ -54,7 +54,7 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 	if len(earlier) == 0 {
 		earlier = m.Spec
 	}
-	if err := s.reshape(ctx, builder, b, m.StateHash, earlier, from.GetRearrangeFor()); err != nil {
+	if err := s.reshape(ctx, builder, b, m, earlier, from.GetRearrangeFor()); err != nil {
 		return err
 	}
 	wanted := map[uint32]bool{}
@@ -68,7 +68,7 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 	taken := false
 	if held := s.retained.take(keys); held != nil {
 		taken = same && fmt.Sprintf("%x", held.Hash()) == files[0].Hash
-		if taken && (builder.Reshape != nil || !builder.TakeOver(held)) {
+		if taken && (builder.Converts() || !builder.TakeOver(held)) {
 			err = builder.Drain(ctx, held)
 		}
 		held.Close()
@@ -159,7 +159,7 @@ type Shape struct {
 }
 
 // reshape is rearrange for a checkpoint, which is first cut to a shape of its search if the job names one.
-func (s *Server) reshape(ctx context.Context, builder *fsm.WarmStartBuilder, b checkpoint.Bucket, hash string, earlier, spec []byte) error {
+func (s *Server) reshape(ctx context.Context, builder *fsm.WarmStartBuilder, b checkpoint.Bucket, m *checkpoint.Manifest, earlier, spec []byte) error {
 	if len(spec) == 0 {
 		return nil
 	}
@@ -168,12 +168,12 @@ func (s *Server) reshape(ctx context.Context, builder *fsm.WarmStartBuilder, b c
 		return err
 	}
 	if j.Spec.From == nil || j.Spec.From.Cuts == "" {
-		return rearrange(builder, earlier, spec)
+		return rearrange(builder, earlier, spec, scalesOfCheckpoint(ctx, b, m))
 	}
 	if s.cfg.ReadShape == nil {
 		return errors.New("the job continues a model that a search has cut, and this server has no Config.ReadShape")
 	}
-	shape, err := s.cfg.ReadShape(ctx, b, hash, j.Spec.From.Cuts)
+	shape, err := s.cfg.ReadShape(ctx, b, m.StateHash, j.Spec.From.Cuts)
 	if shape == nil {
 		return cmp.Or(err, fmt.Errorf("the shape that the job continues in: %w", checkpoint.ErrDamaged))
 	}
@@ -182,7 +182,7 @@ func (s *Server) reshape(ctx context.Context, builder *fsm.WarmStartBuilder, b c
 		return err
 	}
 	tables, err := shaped.StoredTables()
-	if err = cmp.Or(err, rearrange(builder, shape.Spec, spec)); err != nil {
+	if err = cmp.Or(err, rearrange(builder, shape.Spec, spec, scalesOfShape(shaped, shape))); err != nil {
 		return err
 	}
 	if j.Spec.From.Sifted {
@@ -204,8 +204,9 @@ func (s *Server) reshape(ctx context.Context, builder *fsm.WarmStartBuilder, b c
 	return nil
 }
 
-// rearrange makes the builder match the fields, dense inputs and classes of two jobs by name. Without the second, they are the same.
-func rearrange(builder *fsm.WarmStartBuilder, earlier, spec []byte) error {
+// rearrange makes the builder match the fields, dense inputs and classes of two jobs by name, and fold the scales of the
+// earlier one. Without the second job, they are the same.
+func rearrange(builder *fsm.WarmStartBuilder, earlier, spec []byte, scales tensorsOf) error {
 	if len(spec) == 0 {
 		return nil
 	}
@@ -216,6 +217,11 @@ func rearrange(builder *fsm.WarmStartBuilder, earlier, spec []byte) error {
 	j, err := job.FromJSON(spec)
 	if err != nil {
 		return err
+	}
+	if before.Spec.Model.FieldScales && !j.Spec.Model.FieldScales {
+		if err := foldScales(builder, before, scales); err != nil {
+			return fmt.Errorf("scales of the earlier model: %w", err)
+		}
 	}
 	moves, err := j.Moves(before)
 	builder.Rearrange = func(t fsm.DenseTensor, data []float32) (fsm.DenseTensor, []float32) {
@@ -261,7 +267,11 @@ func inheritArtifact(ctx context.Context, from *proto.RestoreSource, builder *fs
 	if a.Manifest.Step != from.GetStep() {
 		return fmt.Errorf("warm start from %s: the model has step %d, want %d", from.GetLocation(), a.Manifest.Step, from.GetStep())
 	}
-	if err := rearrange(builder, a.Manifest.Job, from.GetRearrangeFor()); err != nil {
+	tensors := map[string][]float32{}
+	for i, t := range a.Manifest.Tensors {
+		tensors[t.Name] = a.Dense(i)
+	}
+	if err := rearrange(builder, a.Manifest.Job, from.GetRearrangeFor(), func() (map[string][]float32, error) { return tensors, nil }); err != nil {
 		return err
 	}
 	for i, t := range a.Manifest.Tables {

@@ -18,6 +18,9 @@ const (
 	indexBytesMax = 1 << 30
 )
 
+// CountingShape begins the shape of a pass that follows the first one, and that the workers with lanes do before their first step.
+const CountingShape = "frequent values of "
+
 // IndexStream is either end of proto.Indexing.Share.
 type IndexStream interface {
 	Send(*proto.IndexMessage) error

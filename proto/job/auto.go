@@ -28,6 +28,9 @@ const (
 	autoHidden       = "model.hidden"
 	autoFMFields     = "model.fm_fields"
 	autoFMScale      = "model.fm_scale"
+	autoFieldScales  = "model.field_scales"
+	autoCenter       = "model.center_gradients"
+	autoCountFirst   = "embedding.count_first"
 	autoMinCount     = "embedding.min_count"
 	autoCountOnce    = "data.events.count_once"
 	autoLinearRate   = "train.linear_rate_factor"
@@ -83,6 +86,12 @@ const assumedRows = 1_000_000
 func (j *Job) leaveOpen(given func(path string) bool) {
 	s := &j.Spec
 	setDefault(&s.Defaults, DefaultsByRules)
+	if s.From != nil { // one job file serves both the first day and the later ones
+		s.Model.FieldScales = false
+		if s.Train.Optimizer.Counts() {
+			s.Train.Optimizer.Version = optim.DefaultVersion
+		}
+	}
 	var paths []string
 	if j.FollowsRules() {
 		given = s.shareOptimizer(given)
@@ -129,7 +138,7 @@ func (s *Spec) prepareWithoutRules() []string {
 	}
 	setDefault(&s.Train.Optimizer.Version, optim.DefaultVersion)
 	if dense := s.Train.DenseOptimizer; dense != nil {
-		setDefault(&dense.Version, s.Train.Optimizer.Version)
+		setDefault(&dense.Version, s.Train.Optimizer.Dense().Version)
 	}
 	paths := []string{autoLanes, autoShuffle}
 	if s.From != nil {

@@ -116,13 +116,13 @@ func (j *Job) MostShards() int {
 }
 
 // stateOf returns the format in which the servers store a table with these columns, or "" for float32. Rounding would
-// change frozen vectors, and the steps that a row has missed could not be replayed exactly.
+// change frozen vectors and stop counts, and the steps that a row has missed could not be replayed exactly.
 func (j *Job) stateOf(columns []Column) string {
 	state := j.Spec.Train.StatePrecision
 	if j.Spec.Budget.TrainingBytes() > 0 {
 		state = cmp.Or(state, embedding.Int8)
 	}
-	if state == embedding.F32 || slices.ContainsFunc(columns, func(c Column) bool { return c.Frozen || replays(c.Optimizer) }) {
+	if state == embedding.F32 || slices.ContainsFunc(columns, func(c Column) bool { return c.Frozen || replays(c.Optimizer) || c.Optimizer.Counts() }) {
 		return ""
 	}
 	return state

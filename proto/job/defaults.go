@@ -36,7 +36,7 @@ func (j Job) WithDefaults() Job {
 	}
 	setDefault(&j.Spec.Model.Name, j.defaultModel())
 	j.Spec.Model = j.Spec.Model.WithDefaults()
-	if j.Spec.Search != nil || j.rowsComeAndGo() {
+	if j.Spec.Search != nil || j.rowsComeAndGo() || j.Spec.Model.FieldScales {
 		setDefault(&j.Spec.Embedding.Tables, embedding.PerField)
 	}
 	j.budgetDefaults()

@@ -92,7 +92,8 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 		return nil, fmt.Errorf("spec.from.state_hash is %s, the model there has %s: it is another one", from.StateHash, hash)
 	}
 	from.StateHash = hash
-	next := j.apart()
+	before = before.WithoutScales()
+	next := j.WithoutScales()
 	next.Spec.From, next.Spec.Train.Optimizer.AverageSteps = &from, 0
 	if from.Schedule == ScheduleRestart {
 		next.Spec.Train.Optimizer.Since = int64(steps)

@@ -40,6 +40,7 @@ func (j *Job) Unlearns(before *Job, allowed bool) (string, error) {
 }
 
 func (j *Job) changes(before *Job) (c changes, err error) {
+	before = before.WithoutScales()
 	l, err := newLineage(before, j)
 	if err != nil {
 		return c, err

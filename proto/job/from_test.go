@@ -70,7 +70,7 @@ spec:
   data: {format: csv, train: [a.csv], valid: [b.csv], fields: [{name: user}, {name: page}]}
   model: {name: deepfm}
 `
-	first := mustParse(t, "job.yaml", text).ForRows(100_000)
+	first := mustParse(t, "job.yaml", text, "spec.train.optimizer.version=2").ForRows(100_000)
 	day, err := mustParse(t, "job.yaml", text, "spec.from={model: /m}").GoOn(first, 70, strings.Repeat("ab", 16))
 	if err != nil {
 		t.Fatal(err)

@@ -73,3 +73,39 @@ func (r resolver) leastCount() int {
 	}
 	return 1
 }
+
+const (
+	// countFirstRecords is from how many records on the workers count before the first step. A smaller job loses little by counting
+	// on the servers, which hand their counts on to its updates.
+	countFirstRecords = 100_000
+	// Every worker then holds the keys of all rows, and up to four bytes for each different value.
+	countFirstRows, countFirstValues = 1_000_000, 100_000_000
+)
+
+var countFirstRule = defaultRule{autoCountFirst, cases{
+	{"The job has a `min_count`, and trains from scratch on 100,000 to 20 million records, not in time order. " +
+		"It has at most a million rows and 100 million values.", "`true`"},
+}, "A row then learns from its first occurrence, and the rare values never reach the servers.", func(r resolver) any {
+	var values int64
+	for _, n := range r.Values {
+		values += n
+	}
+	suits := r.Records >= countFirstRecords && r.Records <= largeRecords && !r.is(kindTimeOrder|kindAsync)
+	fits := values > 0 && values <= countFirstValues && r.rows() <= countFirstRows
+	return r.job.rowsComeAndGo() && r.job.mayCountFirst() && suits && fits
+}}
+
+// mayCountFirst reports whether embedding.count_first has an effect. A warm start and a training budget need the servers' counts, and
+// the workers leave values out only while they index whole rows.
+func (j *Job) mayCountFirst() bool {
+	return j.Spec.From == nil && j.Spec.Budget.TrainingBytes() == 0 && j.readsWholeRows()
+}
+
+// countsFirst reports whether the workers decide the min_count of a table. Its keys must be the values of one field, as the records have them.
+func (j *Job) countsFirst(t *embedding.Table) bool {
+	if !j.Spec.Embedding.CountFirst || !j.mayCountFirst() || t.MinCount <= 1 || t.ExpireSteps > 0 || len(t.Fields) != 1 {
+		return false
+	}
+	f := j.Spec.Data.ResolvedFields()[t.Fields[0]]
+	return f.byValue() && f.Statistic == "" && f.Sequence == ""
+}

@@ -39,7 +39,7 @@ func (j *Job) starvingRates(given Given) (faults []Fault) {
 	}
 	for _, l := range []learning{rowLearning, denseLearning} {
 		o, path := l.of(t), "spec."+l.path
-		if !given[path+autoRate] || given[path+".name"] || o.Name != optim.LAMB || float64(o.LearningRate) >= starvingShare*l.fullRate {
+		if !given[path+autoRate] || given[path+".name"] || o.Name != optim.LAMB || o.Counts() || float64(o.LearningRate) >= starvingShare*l.fullRate {
 			continue
 		}
 		faults = append(faults, Fault{Path: path + autoRate, Message: fmt.Sprintf(

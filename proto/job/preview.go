@@ -28,10 +28,11 @@ func (j *Job) Preview(given Given, size Size) *Preview {
 	j = j.withStateFor(size.IDs + size.Waiting).without(autoShared) // the file that is written spells out both optimizers
 	p := &Preview{Job: j, given: given, ruled: j.Spec.Auto, ruledMark: "default"}
 	if size.Records > 0 {
-		uncertain := []string{autoSample, autoMinDelta, autoFMFields, autoFMScale, rowOptimizer + autoDecay, autoBiasRate, autoBiasInit}
+		uncertain := []string{autoSample, autoMinDelta, autoFMFields, autoFMScale, rowOptimizer + autoDecay, autoBiasRate, autoBiasInit, autoCountFirst}
 		allUncertain := j.Spec.From != nil || j.Spec.Data.InTime() || j.Spec.Data.VectorsOpen()
 		p.ruledMark = "default for " + show.Grouped(size.Records) + " records"
 		p.Job = j.ForRows(size.Records)
+		allUncertain = allUncertain || p.Job.Spec.Train.Optimizer.Counts() // that depends on the values of the fields
 		p.Job.Spec.Auto = slices.DeleteFunc(slices.Clone(p.ruled), func(path string) bool { return !allUncertain && !slices.Contains(uncertain, path) })
 	}
 	p.pending = append(slices.Clone(p.Job.Spec.Auto), "auto")

@@ -117,6 +117,8 @@ var networkRules = []defaultRule{
 	}},
 	{autoDropout, cases{{"The model has hidden layers, and R is at most a million.", "0.1"}}, "It delays overfitting when records are seen many times.",
 		func(r resolver) any { return only(len(r.Model.Hidden) > 0 && r.Records <= 1_000_000, 0.1) }},
+	byProfile(autoFieldScales, "A field that says little then shrinks as a whole."),
+	byProfile(autoCenter, "All fields correct the same error, so a large batch would overshoot."),
 	byProfile(autoFixedNorm, "One day's records must not replace the statistics of all days."),
 	{autoFMFields, cases{
 		{"There are fewer than two ids.", "All fields"},
@@ -130,6 +132,7 @@ var networkRules = []defaultRule{
 
 var regularizationRules = []defaultRule{
 	minCountRule,
+	countFirstRule,
 	{rowOptimizer + autoEveryRow, cases{
 		{"The job sets `noise_scale`, or a `granularity` other than `row`.", "`false`"},
 		{"The optimizer has `version: 1`, and R is above 20 million or the optimizer's state is rounded.", "`false`"},
@@ -229,7 +232,7 @@ const whenRateIsLow = "The job trains from scratch, and gives LAMB under a fifth
 // falling schedule tame a high rate, and would starve the model at a low one.
 func (r resolver) rateIsLow() bool {
 	o := &r.Train.Optimizer
-	return r.is(kindOwnRate) && !r.is(kindWarm) && o.Name == optim.LAMB && r.Train.ScaleRule == ScaleNone &&
+	return r.is(kindOwnRate) && !r.is(kindWarm) && o.Name == optim.LAMB && !o.Counts() && r.Train.ScaleRule == ScaleNone &&
 		float64(o.LearningRate) < lowRateShare*rowLearning.fullRate*r.smallBatchFactor()
 }
 
@@ -329,14 +332,18 @@ func (r resolver) recordsToTrain() int64 {
 	if r.is(kindSearch | kindAsync | kindRetrieval) { // these do not average their weights, and were not measured with less
 		return max(5_000_000, int64(7200*math.Sqrt(float64(r.Records))))
 	}
-	// The network costs a record as much as 25 fields do. No large set that was measured has more than 40.
-	fields := min(max(len(r.Data.ResolvedFields()), 10), 40)
-	cost := float64(fields+25) / 35
+	fields, cost := r.costlyFields(), r.recordCost()
 	budget := max(5_000_000, 6000*math.Sqrt(float64(r.Records)))
 	plain := max(int64(budget/cost), 3*r.Records)
 	withEvents := int64(budget / (cost + r.eventsAsFields(fields)/35))
 	return min(plain, max(withEvents, attentionEpochs*r.Records))
 }
+
+// costlyFields returns how many fields count for the cost of a record. No large set that was measured has more than 40.
+func (r resolver) costlyFields() int { return min(max(len(r.Data.ResolvedFields()), 10), 40) }
+
+// recordCost is 1 for ten fields. The network costs a record as much as 25 fields do.
+func (r resolver) recordCost() float64 { return float64(r.costlyFields()+25) / 35 }
 
 // eventsAsFields returns how many fields the attention of DIN counts for in the cost of a record. The attention learns slowly, so
 // it must not shorten a training in which it decides. Last.fm and Beauty, with 5 and 6 fields, lose by fewer epochs, and KuaiRand,
@@ -422,14 +429,18 @@ func (r resolver) rowsOf(name string) int64 {
 	return r.Values[name] - counted.waiting(r.Values[name], minCount)
 }
 
-// manyRows reports whether the rows are worth storing in 8 bits, and can be.
-func (r resolver) manyRows() bool {
-	var rows int64
+// rows returns how many rows all fields have when training ends.
+func (r resolver) rows() (rows int64) {
 	for name := range r.Values {
 		rows += r.rowsOf(name)
 	}
+	return rows
+}
+
+// manyRows reports whether the rows are worth storing in 8 bits, and can be.
+func (r resolver) manyRows() bool {
 	o := &r.Train.Optimizer
-	return rows > packedRows && r.tunes(o) && o.Version >= 2 && !r.is(kindSearch) && r.Embedding.Method == embedding.Rows
+	return r.rows() > packedRows && r.tunes(o) && o.Version >= 2 && !r.is(kindSearch) && r.Embedding.Method == embedding.Rows
 }
 
 // fmScale returns the factor of the factorization machine. decayed is that of a single pair of fields under weight decay.
@@ -464,10 +475,15 @@ func (r resolver) tunes(o *optim.Config) bool {
 	return o.Name == optim.LAMB || o.Name == optim.Adam && !r.is(kindRetrieval)
 }
 
-// decay is the weight decay with which the belief that a weight is zero counts as much as so many records.
-func (r resolver) decay(prior float64) any {
+// decay is prior for an optimizer whose weight decay reaches every row in every step.
+func (r resolver) decay(records float64) any {
 	o := &r.Train.Optimizer
-	return only(o.EveryRow && r.tunes(o), round(min(1, prior*r.dispersion()/float64(max(r.Records, r.Merged)))))
+	return only(o.EveryRow && r.tunes(o), r.prior(records))
+}
+
+// prior is the weight decay with which the belief that a weight is zero counts as much as the given number of records.
+func (r resolver) prior(records float64) float32 {
+	return round(min(1, records*r.dispersion()/float64(max(r.Records, r.Merged))))
 }
 
 // dispersion is how much noisier the gradients are than those of a log loss, for which the priors hold. The Tweedie and Poisson

@@ -27,7 +27,7 @@ func TestAttentionShortensOnlyTrainingsWithManyFields(t *testing.T) {
 		for i := 2; i < c.fields; i++ {
 			fields += fmt.Sprintf(", {name: f%d}", i)
 		}
-		j := mustParse(t, "f", bare, withPlace, "spec.data.fields=["+fields+"]", "spec.model="+c.model)
+		j := mustParse(t, "f", bare, withPlace, "spec.data.fields=["+fields+"]", "spec.model="+c.model, "spec.train.optimizer.version=2")
 		if got := j.ForRows(c.records).Spec.Train.Epochs; got != c.epochs {
 			t.Errorf("%s: %d epochs, want %d", c.name, got, c.epochs)
 		}

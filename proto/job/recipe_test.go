@@ -84,7 +84,7 @@ func TestOnlyIDsWithARowCountForTheirPrecision(t *testing.T) {
 	facts := Facts{Records: 10_000_000, Positives: 0.3, Values: map[string]int64{"user": 8_000_000},
 		Rare: map[string][]int64{"user": {6_000_000, 1_500_000, 300_000, 100_000, 100_000}}}
 	for minCount, want := range map[string]string{"1": "int8", "2": "int8", "3": ""} {
-		j := mustParse(t, "f", bare, "spec.embedding.min_count="+minCount).Resolve(facts)
+		j := mustParse(t, "f", bare, "spec.embedding.min_count="+minCount, "spec.train.optimizer.version=2").Resolve(facts)
 		if got := j.Spec.Train.StatePrecision; got != want {
 			t.Errorf("a min_count of %s gives the precision %q, want %q", minCount, got, want)
 		}
@@ -107,7 +107,7 @@ func TestThePrecisionFollowsTheRowsAtTheEndOfTraining(t *testing.T) {
 		{"{name: user}, {name: item, min_count: 9}", 600_000, ""},
 		{"{name: user, min_count: 1}", 600_000, "int8"},
 	} {
-		j := mustParse(t, "f", bare, "spec.embedding.min_count=5", "spec.data.fields=["+c.fields+"]")
+		j := mustParse(t, "f", bare, "spec.embedding.min_count=5", "spec.data.fields=["+c.fields+"]", "spec.train.optimizer.version=2")
 		facts := Facts{Records: 10_000_000, Positives: 0.3, Values: map[string]int64{}, Rare: map[string][]int64{}, Occurrences: map[string][]int64{}}
 		for _, f := range j.Spec.Data.Fields {
 			facts.Values[f.Name] = 8_000_000
@@ -155,7 +155,7 @@ func TestWeighedListsWithoutEmbeddingsLearnFaster(t *testing.T) {
 
 func TestOnePassHasEnoughSteps(t *testing.T) {
 	for _, records := range []int64{200_000, 1_500_000, 30_000_000, 1_000_000_000} {
-		if steps := mustParse(t, "f", bare, "spec.train.epochs=1").ForRows(records).Steps(records); steps < leastSteps {
+		if steps := mustParse(t, "f", bare, "spec.train.epochs=1", "spec.train.optimizer.version=2").ForRows(records).Steps(records); steps < leastSteps {
 			t.Errorf("%d records take %d steps", records, steps)
 		}
 	}
@@ -163,7 +163,7 @@ func TestOnePassHasEnoughSteps(t *testing.T) {
 
 func TestTheAverageIsTheModelAtEveryValidation(t *testing.T) {
 	const records = 3_200_000
-	j := mustParse(t, "f", bare).ForRows(records)
+	j := mustParse(t, "f", bare, "spec.train.optimizer.version=2").ForRows(records)
 	rows, _ := j.Spec.Train.Optimizers()
 	o, err := optim.New(optim.Config{Name: optim.SGD, LearningRate: 1, AverageSteps: rows.AverageSteps, AverageStops: rows.AverageStops})
 	if err != nil || j.Spec.Train.Monitor.PerEpoch != 3 {
@@ -236,7 +236,7 @@ func TestALowLearningRateIsNotLoweredFurther(t *testing.T) {
 		rate + "0.02 spec.from.model=m":        false,
 		rate + "0.001 spec.train.optimizer.name=adam": false,
 	} {
-		train := mustParse(t, "f", bare, strings.Fields(sets)...).ForRows(100_000).Spec.Train
+		train := mustParse(t, "f", bare, strings.Fields(sets)...).ForRows(99_000).Spec.Train
 		for _, o := range []optim.Config{train.Optimizer, *train.DenseOptimizer} {
 			if (o.TrustMax == 1) != low || (o.Schedule == optim.Constant) != low {
 				t.Errorf("%q: trust_max %v and a %s schedule", sets, o.TrustMax, o.Schedule)

@@ -83,6 +83,8 @@ var jobRules = map[string]rule{
 	"spec.model.name":             means("The model to train.").of(append(model.Names(), model.TwoTower, model.Custom)...).byDefault("`deepfm`; `shared_bottom` for several outputs, `two_tower` for retrieval, and `custom` with `blocks`"),
 	"spec.model.embedding_dim":    means("The embedding dimension: the length of the vector that represents one value of a field (all models except `lr`). `ffm` learns one such vector for each of the other fields. The default of `two_tower` is 64.").in(0, model.EmbeddingDimMax),
 	"spec.defaults":               means("`none` turns off the [rules for omitted settings](defaults.md#without-the-rules), so that the job trains exactly as it is written. `2` names these rules, and can be left out.").in(float64(DefaultsNone), float64(DefaultsByRules)).byDefault("`2`"),
+	"spec.model.field_scales":     means("Multiplies each dimension of each field by a [trained factor](optimizers.md#few-epochs).").byDefault("`false`"),
+	"spec.model.center_gradients": means("Subtracts most of a field's [mean gradient](optimizers.md#few-epochs) from the gradients of its rows.").byDefault("`false`"),
 	"spec.model.fm_fields":        means("The fields whose pairs the factorization machine multiplies (`deepfm`).").byDefault("all fields"),
 	"spec.model.fm_scale":         means("The factor of the factorization machine's output (`deepfm`).").in(0, 1000).byDefault("`1`"),
 	"spec.model.hidden":           means("The sizes of the hidden layers of the MLP, from first to last. Leave it out for models without an MLP: `lr`, `fm`, `fwfm`, `ffm`, `afm`, `autoint`, and `cross_structure: crossnet_only`.").byDefault("`[400, 400, 400]`; `[100, 100, 100]` with the towers `hourglass` and `parallel`"),
@@ -329,7 +331,7 @@ func optimizerRules(path string) map[string]rule {
 	of := func(setting string) string { return " (" + optim.With(setting) + ")." }
 	return map[string]rule{
 		path + ".name":          means("The optimization algorithm: " + optim.About() + ".").of(optim.Names()...),
-		path + ".version":       means("The version of the optimizer's arithmetic. Version 2 sets tiny numbers to zero, and lets lamb, adam and adamw [catch up on a row's missed steps](optimizers.md#weight-decay-for-rare-values) in closed form. Version 1 replays those steps exactly, which is much slower for large tables.").in(0, optim.DefaultVersion).byDefault("`2`"),
+		path + ".version":       means("The version of the optimizer's arithmetic. Version 2 sets tiny numbers to zero, and lets lamb, adam and adamw [catch up on a row's missed steps](optimizers.md#weight-decay-for-rare-values) in closed form. Version 1 replays those steps exactly, which is much slower for large tables. Version 3 is only for lamb on embeddings, and keeps [two numbers for each row](optimizers.md#few-epochs).").in(0, optim.CountingVersion).byDefault("`2`"),
 		path + ".learning_rate": means("The learning rate.").byDefault(optim.Defaults("learning_rate")),
 		path + ".beta1":         means("The decay rate of the moving average of gradients" + of("beta1")).byDefault("`0.9`"),
 		path + ".look_ahead":    means("[Corrects for stale gradients](optimizers.md#stability) by keeping the weights this many steps ahead along the momentum"+of("look_ahead")).in(0, 64).byDefault("`0`"),

@@ -100,6 +100,10 @@ type resolver struct {
 	Facts
 	job  *Job
 	kind jobKind
+	// openTables says that embedding.tables follows from the other settings.
+	openTables bool
+	// rareRows is rareRowsRead, which needs to know whether min_count is open.
+	rareRows float64
 }
 
 // value works out a setting by the first of the job's profiles that has a rule for it, and otherwise by the base.
@@ -149,8 +153,8 @@ func (j *Job) Resolve(f Facts) *Job {
 		} else {
 			to.SetZero()
 		}
-		if rule.path == autoMinCount && slices.Contains(j.Spec.Auto, autoTables) {
-			s.Spec.Embedding.Tables = "" // its default follows from min_count
+		if (rule.path == autoMinCount || rule.path == autoFieldScales) && r.openTables {
+			s.Spec.Embedding.Tables = "" // its default follows from these
 		}
 		*s = s.WithDefaults()
 	}

@@ -24,6 +24,7 @@ const (
 )
 
 var sketchRules = map[string]rule{
+	"spec.embedding.count_first":       means("Lets the workers [decide `min_count` before the first step](embeddings.md#counting-rare-values). It has no effect on a warm start, on shared tables, on histories, and where rows can leave.").byDefault("`false`"),
 	"spec.embedding.exact_counts":      means("Counts the values that wait for a row exactly, with about 29 bytes each, also where there are so many that a [sketch](embeddings.md#counting-rare-values) would be used.").byDefault("`false`"),
 	"spec.embedding.sketches":          means("The tables whose rare values are counted in a [sketch](embeddings.md#counting-rare-values). fathom fills them in from the data and the earlier model."),
 	"spec.embedding.sketches[]":        means("The sketch of one table."),

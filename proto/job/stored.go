@@ -58,6 +58,9 @@ func (j *Job) likeEarlierRelease(stored *Job, open []string) {
 	}
 }
 
+// addedRules are the settings whose rules some release did not have.
+var addedRules = []string{autoLinearRate, autoState, autoSettled, autoSample, autoFieldScales, autoCenter, autoCountFirst}
+
 // predates reports whether the job was read by a release that did not have the rule for a setting yet. It keeps what that
 // release did, and its file is the same job as before.
 func (j *Job) predates(path string) bool {
@@ -68,7 +71,7 @@ func (j *Job) predates(path string) bool {
 		return !j.LeavesOpen(path)
 	}
 	value := valueAt(reflect.ValueOf(&j.Spec), path)
-	added := strings.HasSuffix(path, autoVersion) || path == autoLinearRate || path == autoState || path == autoSettled || path == autoSample
+	added := strings.HasSuffix(path, autoVersion) || slices.Contains(addedRules, path)
 	return added && !slices.Contains(j.Spec.Auto, path) && value.IsValid() && value.IsZero()
 }
 

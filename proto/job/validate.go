@@ -48,6 +48,7 @@ func (j *Job) Validate() error {
 	c.updates(j)
 	c.calibration(j)
 	c.average(j)
+	c.fieldScales(j)
 	c.clock(&j.Spec.Data)
 	c.growth(j)
 	c.gate(j.Spec.Gate.Filled())
@@ -352,6 +353,8 @@ func (c *checker) parts(j *Job) {
 		switch d := *t.DenseOptimizer; {
 		case d.Name != d.Dense().Name:
 			c.fault(path+".name", "%s is for rows: use %s for the network", d.Name, d.Dense().Name)
+		case d.Counts():
+			c.fault(path+".version", "%d is for rows: use %d for the network", d.Version, optim.DefaultVersion)
 		case d.EveryRow:
 			c.fault(path+".every_row", "a network has no rows: every step updates all of it")
 		case d.RowWise:
@@ -359,6 +362,9 @@ func (c *checker) parts(j *Job) {
 		case d.Granularity != d.Dense().Granularity:
 			c.fault(path+".granularity", "every tensor of a network is a layer: remove it")
 		}
+	}
+	if t.Optimizer.Counts() && t.roundsState() {
+		c.fault("spec.train.state_precision", "the rows of optimizer version %d are small in float32 already: remove it, or use version %d", optim.CountingVersion, optim.DefaultVersion)
 	}
 	c.nested("spec.train.embedding_init", reflect.ValueOf(t.EmbeddingInit), t.EmbeddingInit.Validate())
 }

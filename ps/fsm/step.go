@@ -81,7 +81,7 @@ func (s *summands) rowFloats() (n int) {
 // stepTable updates the rows of one table. img may be nil.
 func (m *model) stepTable(g *merge, ti int, step optim.Step, img *image) {
 	t := m.tables[ti]
-	waits := t.table.Waiting() != nil
+	waits := t.table.Waiting() != nil && !t.table.Schema().CountedFirst
 	var keep func(keys []shard.Key) []float32
 	if img != nil {
 		keep = func(keys []shard.Key) []float32 { return img.tables[ti].add(keys, t.before) }

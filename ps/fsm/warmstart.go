@@ -28,6 +28,8 @@ type WarmStartBuilder struct {
 	Rearrange func(DenseTensor, []float32) (DenseTensor, []float32)
 	// Reshape, if set, says what a table of a checkpoint becomes first.
 	Reshape func(table int) Projection
+	// Factors, if set, multiply the weights of a row after that, by the name of its table. Counters have none.
+	Factors map[string][]float32
 
 	unfinished
 	// sieve is nil unless Sift was called.
@@ -70,6 +72,31 @@ func NewWarmStartBuilder(schema Schema, version uint64, keys shard.Range) (*Warm
 	return &WarmStartBuilder{unfinished: l.unfinished}, nil
 }
 
+// Converts reports whether the rows change on their way, even if the job has the earlier model's tables.
+func (builder *WarmStartBuilder) Converts() bool {
+	return builder.Reshape != nil || builder.Factors != nil
+}
+
+// scale applies the Factors of an earlier table to a row that was taken over. Its gradients shrink as its weights grow, so the
+// second moments that were made of counted slots follow.
+func (builder *WarmStartBuilder) scale(to *table.Table, row []float32, of table.Schema, columns []sharedColumn) {
+	ofRow, scaled := builder.Factors[of.Name]
+	if !scaled {
+		return
+	}
+	for _, c := range columns {
+		part, factors := to.Part(c.to, row), ofRow[c.at:][:of.Columns[c.from].Width]
+		n := min(len(factors), len(part.Weights))
+		kernel.Mul(part.Weights[:n], part.Weights[:n], factors[:n])
+		if squares := kernel.SumSquares(factors); c.counted && squares > leastSquares {
+			kernel.Scale(float32(n)/squares, to.State(c.to, row))
+		}
+	}
+}
+
+// leastSquares keeps the moments of a field finite whose scales have vanished.
+const leastSquares = 1e-12
+
 // Sift has Add take over only the rows that fit the job's budget, so that the shard never holds the others.
 func (builder *WarmStartBuilder) Sift() {
 	var tables []*table.Table
@@ -86,7 +113,7 @@ func (builder *WarmStartBuilder) Sift() {
 func (builder *WarmStartBuilder) Add(c *CheckpointReader, factors []table.Factor) error {
 	tables := c.Header.Schema.Tables
 	builder.factors = factors
-	builder.converted = builder.converted || builder.Reshape != nil || !builder.model.schema.continues(c.Header.Schema)
+	builder.converted = builder.converted || builder.Converts() || !builder.model.schema.continues(c.Header.Schema)
 	rows := func(which int, from *table.Table, block []byte) error {
 		p := Projection{Schema: tables[which%len(tables)]}
 		if builder.Reshape != nil {
@@ -152,12 +179,16 @@ func (builder *WarmStartBuilder) rows(to, from *table.Table, p Projection, block
 				copy(to.Part(c.to, dst).Weights, from.Part(c.from, row).Weights)
 				slots, old := to.State(c.to, dst), from.State(c.from, row) // today's vectors decide which rows are frozen
 				switch {
+				case c.counted:
+					now := to.Schema().Columns[c.to]
+					now.Optimizer.MomentsOfCounted(slots, old, now.Width, step)
 				case c.slots && c.rowWise:
 					optim.ConvertMoments(slots, old[:len(old)-c.average], len(to.Part(c.to, dst).Weights))
 				case c.slots:
 					copySlots(slots, old, c.average)
 				}
 			}
+			builder.scale(to, dst, p.Schema, projected)
 			copy(to.Seen(dst), from.Seen(row))
 			to.InheritAge(dst, from, row)
 			to.InheritUses(dst, from, row)
@@ -192,6 +223,7 @@ func (builder *WarmStartBuilder) AddRows(of table.Schema, keys []shard.Key, weig
 			for _, c := range columns {
 				copy(to.Part(c.to, dst).Weights, row[c.at:c.at+of.Columns[c.from].Width])
 			}
+			builder.scale(to, dst, of, columns)
 			to.InheritAge(dst, nil, nil)
 		})
 	}
@@ -299,6 +331,7 @@ type sharedColumn struct {
 	slots    bool
 	average  int  // of the old slots, see copySlots
 	rowWise  bool // in only one of the two
+	counted  bool // the old slots are those of version 3 of LAMB, and the new ones are moments
 }
 
 // sharedColumns finds them.
@@ -306,10 +339,13 @@ func sharedColumns(from, to table.Schema) (all []sharedColumn) {
 	at := 0
 	for i, old := range from.Columns {
 		for j, now := range to.Columns {
-			if old.Name == now.Name {
-				slots := old.Width == now.Width && old.Optimizer.Name == now.Optimizer.Name // they mean the same in both
-				all = append(all, sharedColumn{i, j, at, slots, averageSlots(old.Optimizer, old.Width), old.Optimizer.RowWise != now.Optimizer.RowWise})
+			if old.Name != now.Name {
+				continue
 			}
+			was, is := old.Optimizer, now.Optimizer
+			alike := old.Width == now.Width && was.Name == is.Name
+			all = append(all, sharedColumn{from: i, to: j, at: at, slots: alike && was.Counts() == is.Counts(),
+				average: averageSlots(was, old.Width), rowWise: was.RowWise != is.RowWise, counted: alike && was.Counts() && !is.Counts()})
 		}
 		at += old.Width
 	}

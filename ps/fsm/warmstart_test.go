@@ -160,3 +160,37 @@ func TestWarmStartOfRowsUpdatedAtEveryStep(t *testing.T) {
 	}
 	warm.train(t, 7, 8)
 }
+
+// A first-order weight has two slots in both versions, which mean something else.
+func TestWarmStartTurnsCountedRowsIntoMoments(t *testing.T) {
+	withVersion := func(version int64) Schema {
+		s := example(2, 0)
+		s.Tables = s.Tables[:1]
+		for i := range s.Tables[0].Columns {
+			s.Tables[0].Columns[i].Optimizer = optim.Config{Name: optim.LAMB, Version: version, LearningRate: 0.01, Beta2: 0.999}
+		}
+		s.Tables = append(s.Tables, example(2, 0).Tables[1])
+		return s
+	}
+	old := newTrained(t, withVersion(optim.CountingVersion), 1, 4)
+	defer old.close()
+	next := inherit(t, withVersion(optim.DefaultVersion), 4, old.files(t), 1)
+	defer next.close()
+	was, is := old.states[0].model.tables[0].table, next.states[0].model.tables[0].table
+	if was.Rows() == 0 || is.Schema().Continues(was.Schema()) {
+		t.Fatalf("%d rows, which are taken over as they are", was.Rows())
+	}
+	was.Scan(0, was.Rows(), func(k shard.Key, _ []float32) {
+		before, _ := was.Row(k)
+		after, _ := is.Row(k)
+		for column := range 2 {
+			from, to := was.Part(column, before), is.Part(column, after)
+			n := len(to.Weights)
+			// Four steps have filled a thousandth of the moving average each.
+			want := slices.Concat(make([]float32, n), slices.Repeat([]float32{(1 - float32(0.999)) * from.Slots[1]}, n))
+			if !slices.Equal(to.Weights, from.Weights) || !slices.Equal(to.Slots, want) || from.Slots[1] == 0 {
+				t.Fatalf("key %#x: %+v has become %+v, want the slots %v", uint64(k), from, to, want)
+			}
+		}
+	})
+}

@@ -87,7 +87,7 @@ func (v *View) ChangedBlock(dst []byte, i int) []byte { return v.block(dst, i, v
 // Continues reports whether a warm start does no more to the rows of a table with the schema before than Continue.
 func (s Schema) Continues(before Schema) bool {
 	same := func(a, b Column) bool {
-		if a.Name != b.Name || a.Width != b.Width || a.Optimizer.Name != b.Optimizer.Name {
+		if a.Name != b.Name || a.Width != b.Width || a.Optimizer.Name != b.Optimizer.Name || a.Optimizer.Counts() != b.Optimizer.Counts() {
 			return false
 		}
 		x, errX := optim.New(a.Optimizer.WithDefaults())

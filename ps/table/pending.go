@@ -21,6 +21,8 @@ type updater struct {
 	// highest is the greatest of their keys, or more.
 	highest shard.Key
 	steps   []optim.Step // by column of a block
+	// counted has the factors of each column from the first call of updateCounted until the updater ends.
+	counted []optim.CountedStep
 }
 
 // pending is the rows of one block.
@@ -130,4 +132,5 @@ func (u *updater) end(step optim.Step) {
 		}
 	}
 	u.highest = 0
+	u.counted = u.counted[:0]
 }

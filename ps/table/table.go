@@ -86,7 +86,9 @@ type Table struct {
 	unpaced []float32
 
 	// blocks is nil unless some columns are updated in blocks of rows. updater is the writer's own.
-	blocks  *optim.Rows
+	blocks *optim.Rows
+	// counts is Schema.onlyCounts.
+	counts  bool
 	updater updater
 	claimed []claimed // scratch of UpdateRowsOn
 
@@ -106,7 +108,7 @@ func New(s Schema, seed uint64) (*Table, error) {
 	if err := s.Validate(); err != nil {
 		return nil, err
 	}
-	t := &Table{schema: s, seed: seed, width: s.Width()}
+	t := &Table{schema: s, seed: seed, width: s.Width(), counts: s.onlyCounts()}
 	t.updater.table = t
 	t.rowFloats = t.width
 	for _, k := range s.Common {

@@ -67,7 +67,7 @@ func (t *Table) claimAbsent(before []float32, k shard.Key, g []float32, step *op
 	return claimed{mem: t.create(k, h), number: none, isNew: true}
 }
 
-// change is the second part. If all columns are updated in blocks, it writes only to the row and to the updater.
+// change is the second part. If all columns are updated in blocks or by updateCounted, it writes only to the row and to the updater.
 func (u *updater) change(before []float32, k shard.Key, row *claimed, g []float32, step *optim.Step) {
 	t := u.table
 	f := t.floats(row.mem)
@@ -101,6 +101,10 @@ func (u *updater) change(before []float32, k shard.Key, row *claimed, g []float3
 	pace := float32(1)
 	if t.age > 0 || t.mayBeFrequent(step.Count) {
 		pace = t.pace(f, step)
+	}
+	if t.counts {
+		u.updateCounted(k, row, g, step, pace)
+		return
 	}
 	if t.blocks != nil {
 		if p.block == nil {

@@ -25,6 +25,9 @@ func (m *Model) turns() bool {
 	if !slices.Contains(turnable, m.Job.Spec.Model.Name) || m.Job.Spec.Model.Tower != "" && m.Job.Spec.Model.Tower != model.MLP {
 		return false
 	}
+	if m.Job.Spec.Model.FieldScales { // they belong to single dimensions
+		return false
+	}
 	for _, t := range m.Plan.Tables {
 		if t.Precision != "" && t.Precision != embedding.F32 {
 			return false

@@ -1281,6 +1281,11 @@ spec:
                     - add
                     - concat
                     type: string
+                  count_first:
+                    description: Lets the workers decide `min_count` before the first
+                      step. It has no effect on a warm start, on shared tables, on
+                      histories, and where rows can leave.
+                    type: boolean
                   exact_counts:
                     description: Counts the values that wait for a row exactly, with
                       about 29 bytes each, also where there are so many that a sketch
@@ -2277,6 +2282,10 @@ spec:
                     items:
                       type: integer
                     type: array
+                  center_gradients:
+                    description: Subtracts most of a field's mean gradient from the
+                      gradients of its rows.
+                    type: boolean
                   cin_units:
                     description: The number of feature maps in each layer of the compressed
                       interaction network (`xdeepfm`).
@@ -2337,6 +2346,10 @@ spec:
                     maximum: 64
                     minimum: 0
                     type: integer
+                  field_scales:
+                    description: Multiplies each dimension of each field by a trained
+                      factor.
+                    type: boolean
                   fixed_batch_norm:
                     description: Makes batch normalization use its running statistics
                       in training too, and keeps them fixed. Otherwise a file that
@@ -3080,8 +3093,9 @@ spec:
                           2 sets tiny numbers to zero, and lets lamb, adam and adamw
                           catch up on a row's missed steps in closed form. Version
                           1 replays those steps exactly, which is much slower for
-                          large tables.
-                        maximum: 2
+                          large tables. Version 3 is only for lamb on embeddings,
+                          and keeps two numbers for each row.
+                        maximum: 3
                         minimum: 0
                         type: integer
                       warm:
@@ -3494,8 +3508,9 @@ spec:
                           2 sets tiny numbers to zero, and lets lamb, adam and adamw
                           catch up on a row's missed steps in closed form. Version
                           1 replays those steps exactly, which is much slower for
-                          large tables.
-                        maximum: 2
+                          large tables. Version 3 is only for lamb on embeddings,
+                          and keeps two numbers for each row.
+                        maximum: 3
                         minimum: 0
                         type: integer
                       warm:

@@ -155,4 +155,4 @@ spec:
 # what to add: twice the servers (1.1 times as fast)
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # disks and the least number of servers: --rows N shows them for tables of N rows
-# digest: f99aadd428302ad71a4e9599376152a1b1dafb19d93d1d60752c11cf20766c53 until the records are counted, then that of the job with all values
+# digest: 6966271b817eba4119d44b03d36c4221c96a367b4bb406ece0fa578284c3c20c until the records are counted, then that of the job with all values

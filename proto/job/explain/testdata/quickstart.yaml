@@ -234,4 +234,4 @@ spec:
 # time of all steps with so many, estimated: 12s
 # time of the job on its own cluster, estimated: 12s (first pass 2s, steps 11s, validations and tests 1s, checkpoints 1s)
 # disk, predicted: 2,907 MiB on each server, less than 1 MiB of temporary space for the coordinator, 44 MiB for an export
-# digest: a1809ff17dc83db48c7a0bdb8c0cc117a66adaad4bcbb18b3626fc49296286f6 until the records are counted, then that of the job with all values
+# digest: 1b0bf6604dc7621f3b03a4754d0880784ab8db79083130a689c2831f532f2f1c until the records are counted, then that of the job with all values
