@@ -56,9 +56,12 @@ func (p *Split) windowBytes() int64 {
 
 // SpareBytes returns what is left of the cache's bound when all records are decoded. A small pod's limit may be below that
 // bound, so half of GOMEMLIMIT counts as one too.
-func (s *Set) SpareBytes() int64 {
-	return max(0, min(s.cache.capacity, debug.SetMemoryLimit(-1)/2)-s.bytes())
-}
+func (s *Set) SpareBytes() int64 { return max(0, s.bound()-s.bytes()) }
+
+// BytesForNumbering is SpareBytes for numbered records that take the place of the training split's blocks.
+func (s *Set) BytesForNumbering() int64 { return max(0, s.bound()-s.bytes()+s.splits["train"].bytes) }
+
+func (s *Set) bound() int64 { return min(s.cache.capacity, debug.SetMemoryLimit(-1)/2) }
 
 // bytes returns the memory that all blocks would take.
 func (s *Set) bytes() (n int64) {

@@ -154,6 +154,20 @@ func (c *cache) reserve(bytes int64) {
 	c.makeRoom(0)
 }
 
+// release takes the block of a unit out of the cache, and returns the bytes that it took there.
+func (c *cache) release(u *unit) (bytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if u.entry.block == nil {
+		return 0
+	}
+	bytes = u.entry.block.Bytes()
+	c.recent.Remove(u.entry.place)
+	c.used -= bytes
+	u.entry.block = nil
+	return bytes
+}
+
 // drop empties the cache.
 func (c *cache) drop() {
 	c.mu.Lock()
@@ -199,11 +213,16 @@ type unit struct {
 
 // getAll returns the blocks of the units, and decodes on all cores. Of several errors, it reports the first in the files.
 func (c *cache) getAll(ctx context.Context, units []*unit) ([]*block.Block, error) {
+	return eachBlock(units, func(u *unit) (*block.Block, error) { return c.get(ctx, u) })
+}
+
+// eachBlock is getAll for any way of getting a block.
+func eachBlock(units []*unit, get func(*unit) (*block.Block, error)) ([]*block.Block, error) {
 	blocks := make([]*block.Block, len(units))
 	runs := cutIntoRuns(units, runtime.GOMAXPROCS(0))
 	_, err := parallel.Map(len(runs), len(runs), func(run int) (none struct{}, err error) {
 		for _, i := range runs[run] {
-			if blocks[i], err = c.get(ctx, units[i]); err != nil {
+			if blocks[i], err = get(units[i]); err != nil {
 				break
 			}
 		}

@@ -94,6 +94,16 @@ func (b *Block) SetRow(dst *Batch, at, r int) {
 	b.setWeights(dst.Weights[lo:hi], r)
 }
 
+// SetRest makes a batch of all rows without their fields.
+func (b *Block) SetRest(dst *Batch) {
+	Reset(dst, b.Rows, 0)
+	for _, label := range b.Labels {
+		dst.Labels = append(dst.Labels, labelValues[label])
+	}
+	dst.Samples, dst.Groups = append(dst.Samples, b.Samples...), append(dst.Groups, b.Groups...)
+	dst.Targets, dst.Dense = append(dst.Targets, b.Targets...), append(dst.Dense, b.Dense...)
+}
+
 // ones is copied where weights are all 1.
 var ones = slices.Repeat([]float32{1}, 256)
 

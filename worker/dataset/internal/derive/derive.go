@@ -35,13 +35,14 @@ type Field struct {
 	From    int
 	Members []Member
 
-	hash       shard.Hasher
-	missing    shard.Key
-	edges      []float32
-	edgeKeys   []shard.Key // the row of each edge
-	edgeWeight float32
+	hash    shard.Hasher
+	missing shard.Key
+	edges   []float32
+	values  Bins[shard.Key]
 	// deviation is 0 unless the field is standardized.
 	mean, deviation float64
+	// crossAt is the place of a cross among the crosses.
+	crossAt int
 	// run is how many fields from this one on are unchanged, so that they can be copied together.
 	run int
 }
@@ -77,11 +78,13 @@ func New(fields []job.Field) (*Plan, error) {
 	for i, f := range fields {
 		h := shard.NewHasher(f.KeyName())
 		p.Fields[i] = Field{Name: f.Name, From: -1, hash: h, missing: h.Missing(), edges: f.Edges, mean: float64(f.Mean), deviation: float64(f.Deviation)}
-		p.Fields[i].edgeWeight = cmp.Or(f.EdgeWeight, job.EdgeWeight)
+		values := Bins[shard.Key]{Trend: h.Value(), Missing: h.Missing(), EdgeWeight: cmp.Or(f.EdgeWeight, job.EdgeWeight)}
 		for at := range f.Edges {
-			p.Fields[i].edgeKeys = append(p.Fields[i].edgeKeys, h.Mixed(uint64(at)))
+			values.Edges = append(values.Edges, h.Mixed(uint64(at)))
 		}
+		p.Fields[i].values = values
 		if f.Crossed() {
+			p.Fields[i].crossAt = i - len(raw)
 			p.added++
 		} else if len(f.Edges) > 0 {
 			p.added += 2
@@ -144,26 +147,15 @@ func (f *Field) put(keys []shard.Key, weights []float32, k shard.Key, x float32,
 		return 1
 	}
 	if f.deviation != 0 {
-		z := (float64(x) - f.mean) / f.deviation
-		keys[0], weights[0] = k, float32(min(max(z, -job.StandardMax), job.StandardMax))
+		keys[0], weights[0] = k, f.standardized(x)
 		return 1
 	}
-	last := len(f.edges) - 1
-	var share float32
-	if at == last || x <= f.edges[at] {
-		keys[0], weights[0], n = f.edgeKeys[at], f.edgeWeight, 1
-	} else {
-		lo, hi := float64(f.edges[at]), float64(f.edges[at+1])
-		share = float32((float64(x) - lo) / (hi - lo))
-		keys[0], weights[0] = f.edgeKeys[at], f.edgeWeight*(1-share)
-		keys[1], weights[1], n = f.edgeKeys[at+1], f.edgeWeight*share, 2
-	}
-	if last == 0 {
-		return n
-	}
-	// All bins share the row of k, so that a trend is learned from all records.
-	keys[n], weights[n] = k, 2*(float32(at)+share)/float32(last)-1
-	return n + 1
+	return f.values.Put(keys, weights, f.position(x, at))
+}
+
+func (f *Field) standardized(x float32) float32 {
+	z := (float64(x) - f.mean) / f.deviation
+	return float32(min(max(z, -job.StandardMax), job.StandardMax))
 }
 
 // Seed is what the key of a cross begins as. Mix adds its members, one after the other.

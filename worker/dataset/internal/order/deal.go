@@ -189,6 +189,16 @@ func (d *Deal) Window(lane, window int) *Window {
 	return w
 }
 
+// Units returns the units in which a lane has rows. One may come several times.
+func (d *Deal) Units(lane int) (units []int) {
+	for window := range int(d.lanes[lane].windows) {
+		for _, slice := range d.Window(lane, window).Slices {
+			units = append(units, slice.Unit)
+		}
+	}
+	return units
+}
+
 // Stream returns what permutes the rows of a window. first is the position at which its part begins.
 func (w *Window) Stream(seed, epoch uint64, first int64, lane int) uint64 {
 	return random.Stream(seed, random.ShuffleWindow, epoch, uint64(first+w.From), uint64(1+lane))
