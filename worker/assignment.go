@@ -133,7 +133,16 @@ func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 			return err
 		}
 	}
-	t, err := trainer.New(trainer.Config{Job: spec, Run: s.order.GetRun(), Data: s.data.Set, Client: s.ps, Base: s.order.GetStart(), Start: s.order.GetStart(), Factor: s.order.GetLearningRateFactor(), Relayed: s.order.GetRelayed(), HeldOut: final, Cache: &s.data.records, Metrics: s.agent.metrics, Tracer: s.agent.cfg.Tracer, Fields: s.agent.noteFields, StandIn: s.agent.cfg.StandIn, Hold: s.agent.cfg.Hold})
+	var frequent dataset.FrequentValues
+	if !final {
+		if s.order.GetTask() == proto.Task_TASK_TRAIN && len(s.order.GetLanes()) > 0 {
+			if err := s.findFrequentValues(ctx, spec); err != nil {
+				return err
+			}
+		}
+		frequent = s.data.frequent
+	}
+	t, err := trainer.New(trainer.Config{Job: spec, Frequent: frequent, Run: s.order.GetRun(), Data: s.data.Set, Client: s.ps, Base: s.order.GetStart(), Start: s.order.GetStart(), Factor: s.order.GetLearningRateFactor(), Relayed: s.order.GetRelayed(), HeldOut: final, Cache: &s.data.records, Metrics: s.agent.metrics, Tracer: s.agent.cfg.Tracer, Fields: s.agent.noteFields, StandIn: s.agent.cfg.StandIn, Hold: s.agent.cfg.Hold})
 	if err != nil {
 		return err
 	}

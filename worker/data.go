@@ -29,6 +29,8 @@ type openData struct {
 	records    trainer.Cache
 	// shared says that the workers have divided the first pass.
 	shared bool
+	// frequent is nil until findFrequentValues has counted.
+	frequent dataset.FrequentValues
 	// events is the folder of an event log, or nil.
 	events *events.Folder
 	// difference says how the files differed from the job's snapshot when they were opened.

@@ -90,13 +90,12 @@ func (l *lines) eachTrack(input [][]float32, of func(*strip) *kernel.Lines, move
 	}
 }
 
-// keepEvents stores the events of a slot, given the split's number for each of its values.
-func (k *keptLane) keepEvents(s *Slot, numbers []uint32, fields *fieldTables) {
+// keepEvents copies the events of a slot.
+func (k *keptLane) keepEvents(s *Slot, fields *fieldTables) {
 	for _, spans := range s.statistics.events.Spans {
 		k.spans = append(k.spans, slices.Clone(spans))
 	}
-	words := make([]uint32, len(s.index.events()))
-	renumber(words, s.index.events(), numbers)
+	words := slices.Clone(s.index.events())
 	for _, track := range fields.tracks {
 		n := k.spans[track.History].Rows()
 		k.events = append(k.events, words[:n])

@@ -124,8 +124,7 @@ func TestKeysWithoutARowAreFoundAmongManyThatHaveOne(t *testing.T) {
 			has[v.key] = true
 		}
 	}
-	known := &Admitted{make([]keySet, 2)} // nothing is known of the second table
-	known.Set(0, slices.Collect(maps.Keys(has)))
+	known := &Frequent{[]keySet{newKeySet(slices.Collect(maps.Keys(has))), {}}} // nothing is known of the second table
 	for i, got := range known.rowless(nil, values, fields) {
 		if v := values[i]; got != (v.field == 0 && !has[v.key]) {
 			t.Fatalf("value %d of field %d: rowless is %t, and it has a row: %t", i, v.field, got, has[v.key])

@@ -13,7 +13,7 @@ import (
 // column stays in a near cache. The columns are the fields, and then the tracks of the histories (embedding.Track).
 type indexer struct {
 	fields *fieldTables
-	known  *Admitted // may be nil
+	known  *Frequent // may be nil
 	group  []*Slot
 
 	lanes   []laneColumns // by slot
@@ -49,7 +49,7 @@ func buildIndex(group []*Slot, f *fieldTables, threads int) {
 	n := indexers.Get().(*indexer)
 	defer indexers.Put(n)
 	n.fields = f
-	n.known = group[0].Records.Admitted
+	n.known = group[0].Records.Frequent
 	n.group = append(n.group[:0], group...)
 	defer clear(n.group)
 	n.lanes = Grow(n.lanes, len(group))

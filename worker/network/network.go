@@ -154,6 +154,9 @@ func New(cfg Config) (*Network, error) {
 // Clone returns a Network of the same job for another thread.
 func (net *Network) Clone() (*Network, error) { return New(net.cfg) }
 
+// Numbers reports whether Number can fill a cache with the training records. Statistics and histories rule that out.
+func (net *Network) Numbers() bool { return net.lines != nil && !net.Plan.Expands() }
+
 // Indexed reports whether the slots get an index of their values, which a RecordCache needs.
 func (net *Network) Indexed() bool { return net.lines != nil }
 

@@ -46,7 +46,7 @@ func (net *Network) computeParts(s *Slot) (usable bool) {
 	net.lines.load(s)
 	weights := net.sampleWeights(&s.Data)
 	unit := 1 // the lane is cut at its multiples
-	if model.MultipliesBytes(net.model) {
+	if model.MultipliesBytes(net.model) || model.CentersGradients(net.model) {
 		unit = layer.Int8Samples
 	}
 	units := (s.Data.N + unit - 1) / unit

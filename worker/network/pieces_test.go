@@ -125,6 +125,7 @@ func TestALaneHasTheSameBitsOnAnyNumberOfThreads(t *testing.T) {
 	}{
 		{[]string{deep, "spec.train.positive_weight=3"}, true},
 		{[]string{deep, "spec.train.compute=int8"}, true},
+		{[]string{deep, "spec.model.field_scales=true", "spec.model.center_gradients=true"}, true},
 		{[]string{"spec.model={name: lr}"}, true},
 		{[]string{"spec.model={name: fm, embedding_dim: 35}"}, true},
 		{[]string{"spec.model={name: dnn, embedding_dim: 4, hidden: [64], batch_norm: false}"}, true},

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"math"
 	"math/bits"
 
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -81,7 +82,7 @@ func (c *keptSplit) locate(group []*Slot) presence {
 	switch {
 	case newest < 0: // the group has no records
 		return notKept
-	case int(newest) >= c.sortedLanes || c.folds && !group[0].Records.Counted:
+	case int(newest) >= c.sortedLanes:
 		return unsorted
 	}
 	return recalled
@@ -91,34 +92,66 @@ func (c *keptSplit) copyRecords(s *Slot, places []recordPlace, fields int) {
 	b, x := &s.Data, &s.index
 	*b = dataset.Batch{Fields: fields, Keys: b.Keys[:0], Weights: b.Weights[:0], Offsets: b.Offsets[:0],
 		Labels: b.Labels[:0], Targets: b.Targets[:0], Dense: b.Dense[:0], Samples: b.Samples[:0], Groups: b.Groups[:0]}
-	expected := 0
+	most := 0
 	for _, at := range places {
-		expected += int(at.hi - at.lo)
+		most += int(at.hi-at.lo) + len(c.binned)
 	}
-	if c.lanes[0].weighted {
-		expected /= 2
-	}
-	x.words = Grow(x.words, expected)[:0]
-	b.Weights = Grow(b.Weights, expected)[:0]
+	x.words, b.Weights = Grow(x.words, most), Grow(b.Weights, most)
 	x.starts = append(x.starts[:0], 0)
+	n := 0
 	for i, at := range places {
 		if i%recallAhead == 0 {
 			c.prefetch(places[min(i+recallAhead, len(places)):min(i+2*recallAhead, len(places))])
 		}
 		from := c.lanes[at.lane]
 		b.Labels = append(b.Labels, from.packed[at.lo])
-		words, weights := from.words(at.lo, at.hi)
-		b.Weights = append(b.Weights, weights...)
-		x.words = append(x.words, words...)
-		x.starts = append(x.starts, int32(len(x.words)))
-		for len(b.Weights) < len(x.words) {
-			b.Weights = append(b.Weights, 1)
-		}
+		n += c.copyRecord(x.words[n:], b.Weights[n:], from, at)
+		x.starts = append(x.starts, int32(n))
 		if from.hasExtras {
 			appendExtras(b, &from.extras, int(at.sample), int(at.sample)+1)
 		}
 	}
+	x.words, b.Weights = x.words[:n], b.Weights[:n]
 	b.N = len(places)
+}
+
+// copyRecord writes the words and the weights of all fields of a record, and returns how many there are.
+func (c *keptSplit) copyRecord(toWords []uint32, toWeights []float32, from *keptLane, at recordPlace) (n int) {
+	words, weights := from.words(at.lo, at.hi)
+	copied := 0
+	copyUpTo := func(end int) {
+		length := copy(toWords[n:], words[copied:end])
+		if from.weighted {
+			copy(toWeights[n:], weights[copied:end])
+		} else {
+			setOnes(toWeights[n:][:length])
+		}
+		n += length
+		copied = end
+	}
+	positions := from.packed[at.lo+1:][:positionCells*from.binned]
+	for i := range c.binned[:from.binned] {
+		field := &c.binned[i]
+		if field.after > 0 {
+			copyUpTo(endOfFields(words, copied, field.after))
+		}
+		position := dataset.Position{Edge: int32(math.Float32bits(positions[positionCells*i])), Share: positions[positionCells*i+1]}
+		first := n
+		n += field.words.Put(toWords[n:], toWeights[n:], position)
+		toWords[first] |= 1
+	}
+	copyUpTo(len(words))
+	return n
+}
+
+// endOfFields returns where a number of fields end that begin at a word.
+func endOfFields(words []uint32, at, fields int) int {
+	for at++; at < len(words); at++ {
+		if fields -= int(words[at] & 1); fields == 0 {
+			break
+		}
+	}
+	return at
 }
 
 // prefetch asks for the first cache lines of up to recallAhead records. In a burst, their address translations overlap.

@@ -17,7 +17,7 @@ func TestValuesWithoutARowArePushedForEverIfRowsExpire(t *testing.T) {
 			t.Fatal(err)
 		}
 		tr := &Network{Plan: plan, cfg: Config{Job: &job.Job{}}}
-		if got := tr.Settles(0); got != want {
+		if got := tr.settles(0); got != want {
 			t.Errorf("with expire_steps %d, such values are dropped after the first epoch: %v", expireSteps, got)
 		}
 	}

@@ -148,28 +148,22 @@ func (n *numbering) of(v value) uint32 {
 	}
 }
 
-// unnumbered marks what fillIn is to number.
-const unnumbered = ^uint32(0)
-
-// fillIn is of for the values whose number is unnumbered. It reads the first slots of many and then their values, so that
-// these cache misses overlap.
-func (n *numbering) fillIn(numbers []uint32, values []value) {
-	var places, guesses [256]uint32
-	for lo := 0; lo < len(values); lo += len(places) {
-		wanted := 0
-		for i := lo; i < min(lo+len(places), len(values)); i++ {
-			places[wanted] = uint32(i)
-			wanted += int(numbers[i] >> 31)
+// all returns the number of each value, in the memory of numbers. It reads the first slots of many values and then the values
+// that these name, so that the cache misses overlap.
+func (n *numbering) all(numbers []uint32, values []value) []uint32 {
+	const together = 256
+	n.reserve(len(values))
+	numbers = Grow(numbers, len(values))
+	for lo := 0; lo < len(values); lo += together {
+		hi := min(lo+together, len(values))
+		for i := lo; i < hi; i++ {
+			numbers[i] = n.slots[slotOf(values[i].key)&uint64(len(n.slots)-1)] - 1
 		}
-		for j, i := range places[:wanted] {
-			guesses[j] = n.slots[slotOf(values[i].key)&uint64(len(n.slots)-1)] - 1
-		}
-		for j, i := range places[:wanted] {
-			if guess := guesses[j]; guess != unnumbered && n.values[guess] == values[i] {
-				numbers[i] = guess
-			} else {
+		for i := lo; i < hi; i++ {
+			if guess := numbers[i]; guess >= uint32(len(n.values)) || n.values[guess] != values[i] {
 				numbers[i] = n.of(values[i])
 			}
 		}
 	}
+	return numbers
 }

@@ -104,7 +104,7 @@ func newCluster(t *testing.T, j *job.Job, shards int) *cluster {
 			schema.Freeze = &fsm.Freeze{Layers: layers, Active: f.Active, Every: f.Every}
 		}
 		for _, tb := range tables {
-			st := table.Schema{ID: tb.ID, Name: tb.Name, ExpireSteps: uint64(tb.ExpireSteps), MinCount: uint32(tb.MinCount), Common: tb.Common}
+			st := table.Schema{ID: tb.ID, Name: tb.Name, ExpireSteps: uint64(tb.ExpireSteps), MinCount: uint32(tb.MinCount), Common: tb.Common, CountedFirst: tb.CountedFirst}
 			for _, col := range tb.Columns {
 				st.Columns = append(st.Columns, table.Column{Name: col.Name, Width: col.Width, Init: col.Init, Optimizer: col.Optimizer})
 			}

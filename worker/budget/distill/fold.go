@@ -17,6 +17,9 @@ import (
 
 // Foldable returns the statistics of a model that can be folded, without their weights.
 func (n *Net) Foldable() (all []frontier.Fold) {
+	if n.Job.Spec.Model.FieldScales { // they would multiply what is added to a weight
+		return nil
+	}
 	if n.Job.Head().Logits != 1 || len(n.Plan.Columns) == 0 || n.Plan.Columns[0].Name != model.Linear {
 		return nil
 	}

@@ -32,6 +32,9 @@ func (t *Teacher) Supernet() (*Net, error) {
 			n.Maps[i] = identity(of.Width)
 		}
 	}
+	if n, err = n.withoutScales(); err != nil {
+		return nil, err
+	}
 	c := n.embeddingColumn()
 	if c < 0 {
 		return n, nil
