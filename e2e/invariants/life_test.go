@@ -44,6 +44,14 @@ func (r *impression) click() []float64 {
 	return []float64{p}
 }
 
+// clickOfUser adds a field with enough values to get a statistic, which a small model folds.
+func (r *impression) clickOfUser() []float64 {
+	user := fmt.Sprint("u", r.IntN(60))
+	r.cells["user"] = user
+	r.logit += effect(user) / 2
+	return r.click()
+}
+
 func (r *impression) amount() []float64 {
 	mean := 50 + 5*r.logit
 	r.cells["amount"] = fmt.Sprintf("%.2f", mean+8*r.NormFloat64())
@@ -61,7 +69,7 @@ func (r *impression) list(column, prefix, separator string) {
 	r.cells[column] = strings.Join(values, separator)
 }
 
-// jobKind has the flags of fathom init. label completes a record, and returns the best predictions for it, or none
+// jobKind has the flags of fathom init, and behind a semicolon those of the first run. label completes a record, and returns the best predictions for it, or none
 // for an event.
 type jobKind struct {
 	flags string
@@ -72,6 +80,7 @@ type jobKind struct {
 var jobKinds = map[string]jobKind{
 	"clicks":          {"", (*impression).click},
 	"validation file": {"--valid VALID", (*impression).click},
+	"few epochs":      {"; --set model.name=deepfm --set train.optimizer.version=3 --set train.batch_size=128", (*impression).clickOfUser},
 	"regression":      {"--label amount", (*impression).amount},
 	"tasks":           {"--label clicked --label amount", func(r *impression) []float64 { return append(r.click(), r.amount()...) }},
 	"classes": {"--label outcome", func(r *impression) []float64 {
@@ -79,12 +88,7 @@ var jobKinds = map[string]jobKind{
 		r.cells["outcome"] = []string{"away", "basket", "checkout"}[int(p+r.Float64())*(1+r.IntN(2))]
 		return []float64{1 - p, p / 2, p / 2}
 	}},
-	"statistics": {"", func(r *impression) []float64 { // so many values get a statistic, which a small model folds
-		user := fmt.Sprint("u", r.IntN(60))
-		r.cells["user"] = user
-		r.logit += effect(user) / 2
-		return r.click()
-	}},
+	"statistics": {"", (*impression).clickOfUser},
 	"text": {"--type title=text", func(r *impression) []float64 {
 		r.list("title", "word", " ")
 		return r.click()
@@ -219,8 +223,10 @@ func TestEveryKindOfJobLivesOn(t *testing.T) {
 			history, _, _ := k.days(t, 1, 4, 1500)
 			valid, _, _ := k.days(t, 4, 1, 1000)
 			job := filepath.Join(filepath.Dir(history), "job.yaml")
-			process.CLI(t, 0, append([]string{"init", history, "--out", job}, strings.Fields(strings.Replace(k.flags, "VALID", valid, 1))...)...)
-			first := process.StartRun(t, nil, "run", job, "--budget", "auto", "--set", "train.epochs=3", "--workers", "1", "--shards", "1")
+			ofInit, ofRun, _ := strings.Cut(strings.Replace(k.flags, "VALID", valid, 1), ";")
+			process.CLI(t, 0, append([]string{"init", history, "--out", job}, strings.Fields(ofInit)...)...)
+			run := []string{"run", job, "--budget", "auto", "--set", "train.epochs=3", "--workers", "1", "--shards", "1"}
+			first := process.StartRun(t, nil, append(run, strings.Fields(ofRun)...)...)
 			first.Result(process.Limit)
 			chosen, _ := choiceOf(t, first.Workdir)
 			if name == "statistics" && chosen.Cuts == chosen.Trainable() {

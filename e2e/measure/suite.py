@@ -152,6 +152,21 @@ def answers(folder: str) -> Source:
     return source
 
 
+def news(places: Places) -> Splits:
+    """The articles that were in view on a news site, and whether the reader clicked them."""
+    lists = pd.concat(pd.read_parquet(places.find(f"ebnerd_demo/{week}/behaviors.parquet")) for week in ("train", "validation"))
+    shown = lists.assign(shown=lists["article_ids_inview"].map(len)).explode("article_ids_inview", ignore_index=True)
+    clicked = [int(item in clicks) for item, clicks in zip(shown["article_ids_inview"], shown["article_ids_clicked"], strict=True)]
+    records = shown[["impression_time", "user_id", "article_ids_inview", "device_type", "shown"]].assign(label=clicked)
+    records = records.rename(columns={"impression_time": "time", "article_ids_inview": "article_id"})
+    return _by_time(records.sample(frac=1, random_state=1), "time")
+
+
+def algebra(places: Places) -> Splits:
+    """Students' steps in algebra problems. Most steps occur only once or twice."""
+    return _shuffled(pd.read_csv(places.find("algebra05/preprocessed_data_test.csv"), sep="\t"), 0.1, 0.1)
+
+
 def criteo_shaped(places: Places) -> Splits:
     with tempfile.TemporaryDirectory() as folder:
         sizes = ["--train-rows=1500000", "--valid-rows=100000", "--test-rows=100000", "--vocabulary=10000000"]
@@ -292,6 +307,8 @@ TUNING = [
     DataSet("movielens-time", movielens_days, ids=".*Id", clock="timestamp", newcomers="userId"),
     DataSet("ratings", ratings("ratings-by-time/{}.csv"), ids=".*_id|brand", clock="timestamp", newcomers="user_id"),
     DataSet("assistments", answers("assistments09"), "correct", ids=".*", drop="timestamp"),
+    DataSet("algebra", algebra, "correct", ids=".*", drop="timestamp"),
+    DataSet("news", news, ids=".*_id|device_type", clock="time", newcomers="article_id"),
     DataSet("frappe", files("frappe/{}.csv"), ids=".*"),
     DataSet("anime", files("anime/{}.csv"), ids="user|anime"),
     DataSet("movielens-1m", ratings("movielens-1m/{}.parquet"), ids=".*_id|occupation|zip_code"),

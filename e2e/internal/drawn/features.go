@@ -60,6 +60,9 @@ var features = [][]choice{
 	append(histories(), nil, nil, nil, nil, nil, nil),
 	{nil, withoutRules},
 	{nil, nil, {"spec.data.weight=tier"}},
+	{nil, nil, {"spec.model.field_scales=true", "spec.model.center_gradients=true"}},
+	{nil, {"spec.train.optimizer.version=3"}},
+	{nil, {"spec.embedding.count_first=true"}},
 }
 
 var withoutRules = []string{"spec.defaults=none", "spec.train.pipeline_depth=1"}
