@@ -1,12 +1,14 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/etcdserver"
 	"google.golang.org/grpc/credentials/insecure"
 )
@@ -43,8 +45,13 @@ func TestEmptyMemberRejoinsAnIdleClusterFromASnapshot(t *testing.T) {
 	const writers = 200
 	for w := range writers {
 		all.Go(func() {
-			for range etcdserver.DefaultSnapshotCount/writers + 1 {
-				if _, err := client.Put(testContext(t), fmt.Sprint("k", w), "v"); err != nil {
+			for written, stalls := 0, 0; written <= etcdserver.DefaultSnapshotCount/writers; {
+				switch _, err := client.Put(testContext(t), fmt.Sprint("k", w), "v"); {
+				case err == nil:
+					written++
+				case errors.Is(err, rpctypes.ErrTimeout) && stalls < 5: // a busy disk can stall the members for seconds
+					stalls++
+				default:
 					t.Error(err)
 					return
 				}
