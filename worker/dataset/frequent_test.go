@@ -65,7 +65,7 @@ func TestCountingIsExactForAnyWorkersSketchAndCache(t *testing.T) {
 		r := rand.New(rand.NewPCG(1, 2))
 		zipf := rand.NewZipf(r, 1.2, 1, 1_000_000)
 		text := "label,a,b\n" + lines(5*source.BlockRows+7, func(i int) string {
-			return fmt.Sprintf("%d,u%d,t%d|t%d", i%2, zipf.Uint64(), zipf.Uint64()%50, zipf.Uint64()%3000)
+			return fmt.Sprintf("%d,u%d,t%d|t%d\n", i%2, zipf.Uint64(), zipf.Uint64()%50, zipf.Uint64()%3000)
 		})
 		d := filesOf(t, "csv", map[string]string{"train.csv": text})
 		d.Fields[1].Separator = separator

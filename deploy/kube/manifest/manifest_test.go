@@ -686,6 +686,7 @@ func TestServersThatReadVectorsMountTheData(t *testing.T) {
 	o.DataClaim = "data"
 	j := quickstart(t)
 	j.Spec.Data.Root = "/data"
+	j.Spec.Model.FieldScales = false // the defaults of a job with vectors leave them out
 	for _, want := range []int{1, 2} {
 		objects, err := manifest.Render(j, o)
 		if err != nil {

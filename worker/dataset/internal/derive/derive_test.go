@@ -14,7 +14,7 @@ func TestANumberIsSharedBetweenItsEdges(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const trend shard.Key = 7
+	trend := shard.NewHasher("x").Value()
 	edge := shard.NewHasher("x").Mixed
 	for x, want := range map[float32]block.Batch{
 		-1: {Keys: []shard.Key{edge(0), trend}, Weights: []float32{1, -1}},
