@@ -49,7 +49,7 @@ const (
 	autoDropout      = "model.dropout"
 	// autoBatchNorm has no rule. It is open so that a warm start inherits it.
 	autoBatchNorm = "model.batch_norm"
-	// autoEmbeddingDim is open where a field begins with vectors (WithVectors).
+	// autoEmbeddingDim is also open without the rules, for fields that begin with vectors (WithVectors).
 	autoEmbeddingDim = "model.embedding_dim"
 	// autoTables is open where the job goes on from a model, whose layout it then has.
 	autoTables = "embedding.tables"
@@ -73,7 +73,7 @@ const (
 
 // mayBeOpen reports whether Spec.Auto may name a setting.
 func mayBeOpen(path string) bool {
-	others := []string{autoShards, autoTables, autoEmbeddingDim, autoBatchNorm, autoShared}
+	others := []string{autoShards, autoTables, autoBatchNorm, autoShared}
 	return hasRule(path) || slices.Contains(others, path) || slices.Contains(onceOpen, path)
 }
 

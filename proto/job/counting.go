@@ -51,6 +51,18 @@ var countingProfile = profile{
 			func(r resolver) any { return r.fillingLanes(halved(8192, 512, r.Records, 200)) }},
 		{autoDepth, always("0"), func(resolver) any { return new(0) }},
 		{autoPerEpoch, always("1"), func(resolver) any { return 1 }},
+		{autoEmbeddingDim, cases{{fewFields, "16"}, {otherwise, "As in the base"}}, func(r resolver) any {
+			if r.hasFewFields() {
+				return 16
+			}
+			return r.Model.EmbeddingDim
+		}},
+		{autoHidden, cases{{fewFields, "`[64, 32]`"}, {otherwise, "As in the base"}}, func(r resolver) any {
+			if r.hasFewFields() && r.baseHidden() != nil {
+				return []int{64, 32}
+			}
+			return r.baseHidden()
+		}},
 		{autoFieldScales, cases{{"Each row belongs to one field.", "`true`"}}, func(r resolver) any { return r.mayScale() }},
 		{autoCenter, always("`true`"), func(resolver) any { return true }},
 		{autoFMFields, cases{{"There are at most 12 fields.", "All fields"}, {otherwise, "As in the base"}}, func(r resolver) any {
@@ -112,6 +124,14 @@ func (r resolver) leavesRowsToRules() bool {
 		}
 	}
 	return true
+}
+
+const fewFields = "The data are files with at most 12 fields and a million records."
+
+// hasFewFields reports whether the pairs of a few fields say most, so that wider embeddings gain more than a wider network.
+// It is false until the values are counted, because the rule of embedding_dim cannot undo a placeholder.
+func (r resolver) hasFewFields() bool {
+	return len(r.Rare) > 0 && len(r.Data.Fields) <= 12 && r.Records <= 1_000_000
 }
 
 // memorizing returns the number of epochs, up to countingEpochs. A single one cannot memorize a record, and needs less weight decay.

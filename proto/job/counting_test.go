@@ -13,6 +13,15 @@ func logOfIDs(records, single int64) Facts {
 		Rare: map[string][]int64{"user": counts, "item": counts}}
 }
 
+func TestFewFieldsGetWiderEmbeddingsAndASmallerNetwork(t *testing.T) {
+	for records, want := range map[int64][2]int{50_000: {10, 128}, 500_000: {16, 64}, 5_000_000: {10, 128}} {
+		m := mustParse(t, "f", bare, withPlace).Resolve(logOfIDs(records, 0)).Spec.Model
+		if got := [2]int{m.EmbeddingDim, m.Hidden[0]}; got != want {
+			t.Errorf("%d records get the dimension and the first layer %v, want %v", records, got, want)
+		}
+	}
+}
+
 func TestALogWithIDsTrainsFewEpochs(t *testing.T) {
 	for _, c := range []struct {
 		records, single int64

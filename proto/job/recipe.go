@@ -112,9 +112,10 @@ var stoppingRules = []defaultRule{
 }
 
 var networkRules = []defaultRule{
-	{autoHidden, cases{{"The model has an MLP.", "`[128, 64]`"}}, "A small network is fast, and most of what there is to learn is in the embeddings.", func(r resolver) any {
-		return only(len(r.Model.Hidden) > 0 && cmp.Or(r.Model.Tower, model.MLP) == model.MLP, []int{128, 64})
-	}},
+	// Pretrained vectors or a warm start may have set the dimension already.
+	{autoEmbeddingDim, cases{{"The model is `two_tower`.", "64"}, {otherwise, "10"}}, "Most fields need no more.",
+		func(r resolver) any { return r.Model.EmbeddingDim }},
+	{autoHidden, cases{{"The model has an MLP.", "`[128, 64]`"}}, "A small network is fast, and most of what there is to learn is in the embeddings.", resolver.baseHidden},
 	{autoDropout, cases{{"The model has hidden layers, and R is at most a million.", "0.1"}}, "It delays overfitting when records are seen many times.",
 		func(r resolver) any { return only(len(r.Model.Hidden) > 0 && r.Records <= 1_000_000, 0.1) }},
 	byProfile(autoFieldScales, "A field that says little then shrinks as a whole."),
@@ -337,6 +338,11 @@ func (r resolver) recordsToTrain() int64 {
 	plain := max(int64(budget/cost), 3*r.Records)
 	withEvents := int64(budget / (cost + r.eventsAsFields(fields)/35))
 	return min(plain, max(withEvents, attentionEpochs*r.Records))
+}
+
+// baseHidden returns the layer sizes of an MLP, and nil for a model without one.
+func (r resolver) baseHidden() any {
+	return only(len(r.Model.Hidden) > 0 && cmp.Or(r.Model.Tower, model.MLP) == model.MLP, []int{128, 64})
 }
 
 // costlyFields returns how many fields count for the cost of a record. No large set that was measured has more than 40.
