@@ -158,7 +158,7 @@ def require_idle_cores() -> None:
         raise SystemExit(f"other processes use {busy:.1f} cores, so this timing is not stored: stop them, or leave out --store")
 
 
-RACES = (headline.million, headline.tail, headline.five_million, headline.kuairand, headline.movielens)
+RACES = (headline.pytorch, headline.million, headline.kuairand, headline.movielens)
 TIMED = (*RACES, processes, onnxruntime, serving, failures, large.large, screen.screen, shop.shop, width.width, side_tables.side_tables)
 UNTIMED = (budgets, sizes, published, beauty, batches, logs.logs, carts.carts, rankers.rankers, ranking.ranking, updates.updates)
 INPUTS = (containers.containers, new_items.new_items)

@@ -110,23 +110,26 @@ def million(sh: Shell) -> Iterator[Result]:
     return compare(sh, entries)
 
 
-def tail(sh: Shell) -> Iterator[Result]:
+def pytorch(sh: Shell) -> Iterator[Result]:
+    """The README's four races. PyTorch needs minutes for the last one, which therefore has one round."""
+
+    def against(name: str, rounds: int, **settings: Any) -> Iterator[Result]:
+        entries = [fathom(sh, "unedited", UNEDITED, rounds), peer("PyTorch", f"{settings['epochs']} epochs", rounds, **settings)]
+        for row in compare(sh, entries):
+            program = row.pop("program")
+            yield {"data set": name} | row | {"training": f"{program}, {row['training']}"}
+        for file in filter(Path.is_file, list(sh.work.iterdir())):
+            file.unlink()
+
+    copy_movielens(sh)
+    yield from against("MovieLens 1M", ROUNDS, **TEN_EPOCHS)
+    sh(MILLION)
+    yield from against("1 million generated clicks", ROUNDS, **FOUR_EPOCHS)
+    two_epochs: dict[str, Any] = {"bins": BINS, "epochs": 2, "learning_rate": 0.005}
     sh(f"{MILLION} --long-tail")
-    entries = [
-        fathom(sh, "unedited", UNEDITED, ROUNDS),
-        peer("PyTorch", "2 epochs", ROUNDS, bins=BINS, epochs=2, batch_size=2048, learning_rate=0.005, weight_decay=5e-5),
-        peer("Vowpal Wabbit", "one pass", bins=BINS, flags="-l 0.15"),
-    ]
-    return compare(sh, entries)
-
-
-def five_million(sh: Shell) -> Iterator[Result]:
+    yield from against("1 million with long-tailed ids", ROUNDS, batch_size=2048, weight_decay=5e-5, **two_epochs)
     sh(f"{MILLION} --long-tail".replace("--train-rows 1000000", "--train-rows 5000000"))
-    entries = [
-        fathom(sh, "unedited", UNEDITED, ROUNDS),
-        peer("PyTorch", "2 epochs", ROUNDS, bins=BINS, min_count=15, epochs=2, batch_size=4096, learning_rate=0.005, weight_decay=1e-5),
-    ]
-    return compare(sh, entries)
+    yield from against("5 million with long-tailed ids", 1, min_count=15, batch_size=4096, weight_decay=1e-5, **two_epochs)
 
 
 def kuairand(sh: Shell) -> Iterator[Result]:
@@ -139,9 +142,13 @@ def kuairand(sh: Shell) -> Iterator[Result]:
     return compare(sh, entries, "parquet")
 
 
-def movielens(sh: Shell) -> Iterator[Result]:
+def copy_movielens(sh: Shell) -> None:
     for file in ALL["movielens-1m"].prepare(sh.places).values():
         shutil.copyfile(file, sh.work / file.name)
+
+
+def movielens(sh: Shell) -> Iterator[Result]:
+    copy_movielens(sh)
     entries = [
         fathom(sh, "one pass", ONE_PASS),
         fathom(sh, "fast, 5 epochs", FAST + "5", ROUNDS),

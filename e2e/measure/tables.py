@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable
+from itertools import batched
 from statistics import mean
 
 from programs import Result
@@ -121,22 +122,12 @@ def _origins(results: list[Result]) -> str:
 
 
 def _races(figures: list[Result]) -> str:
-    """Return the README's comparison with PyTorch, which has all races with equal work."""
-    stored = {one["table"]: one for one in figures}
+    """Return the README's comparison with PyTorch."""
+    stored = next(one for one in figures if one["table"] == "pytorch")
     table = [["data set", "AUC, fathom", "AUC, PyTorch", "CPU seconds, fathom", "CPU seconds, PyTorch"]]
-    processors = set()
-    for name, title in {
-        "movielens": "MovieLens 1M",
-        "million": "1 million generated clicks",
-        "tail": "1 million with long-tailed ids",
-        "five_million": "5 million with long-tailed ids",
-    }.items():
-        rows = stored[name]["rows"]
-        ours = next(row for row in rows if row["training"] == "unedited")
-        theirs = next(row for row in rows if row["program"].startswith("PyTorch") and re.fullmatch(r"\d+ epochs", row["training"]))
-        processors.add(stored[name]["processor"])
-        table.append([title, *(f"{r['test AUC']:.3f}" for r in (ours, theirs)), *(f"{r['CPU s']:.0f}" for r in (ours, theirs))])
-    return _markdown(table, 1) + f"\nThe processor was an {' or an '.join(sorted(processors))}.\n"
+    for pair in batched(stored["rows"], 2):
+        table.append([pair[0]["data set"], *(f"{r['test AUC']:.3f}" for r in pair), *(f"{r['CPU s']:.0f}" for r in pair)])
+    return _markdown(table, 1) + f"\nThe processor was an {stored['processor']}.\n"
 
 
 def _headline(results: list[Result], figures: list[Result]) -> str:
