@@ -28,7 +28,8 @@ func TestALongTailedLogHasOneModelOnAnyCluster(t *testing.T) {
 		"--train-rows", "100000", "--valid-rows", "5000", "--test-rows", "5000")
 	process.CLI(t, 0, "init", dir+"/data/train.csv", "--out", file)
 	run := []string{"run", file, "--set", "model={name: deepfm, hidden: [16]}", "--set", "embedding.min_count=4", "--set", "train.epochs=2",
-		"--set", "train.batch_size=2048", "--set", "data.shuffle_window_rows=16384"}
+		"--set", "train.batch_size=2048", "--set", "data.shuffle_window_rows=16384", "--set", "train.optimizer.version=3",
+		"--set", "data.fields=[{name: i1, type: numeric, transform: quantile}, {name: c1}, {name: c2}, {name: c3}, {name: c4}]"}
 
 	alone := start(t, nil, run...)
 	want := alone.Result(limit).ModelHash
@@ -39,6 +40,10 @@ func TestALongTailedLogHasOneModelOnAnyCluster(t *testing.T) {
 	j, err := job.FromJSON(manifest.Job)
 	if err != nil || !j.Spec.Train.Optimizer.Counts() || !j.Spec.Embedding.CountFirst || !j.Spec.Model.FieldScales {
 		t.Fatalf("the job is %s, %v", manifest.Job, err)
+	}
+
+	if got := start(t, []string{"FATHOM_CPU=portable"}, run...).Result(limit).ModelHash; got != want {
+		t.Errorf("the portable kernels give %s, and this processor's %s", got, want)
 	}
 
 	r := start(t, nil, slices.Concat(run, []string{"--workers", "2", "--ps", "3", "--shards", "2"})...)
