@@ -127,9 +127,7 @@ func (room *blockRoom) valuesOf(b *block.Block, at int) unitValues {
 	all.keys = all.keys[:0]
 	for r := range b.Rows {
 		lo, hi := b.Span(r, at)
-		for _, k := range b.Keys[lo:hi] {
-			all.keys = append(all.keys, k)
-		}
+		all.keys = append(all.keys, b.Keys[lo:hi]...)
 	}
 	for len(all.times) < len(all.keys) {
 		all.times = append(all.times, 1)
