@@ -141,6 +141,9 @@ func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p front
 		return p, err
 	}
 	if one == (frontier.Candidate{}) {
+		if err := c.keepScales(ctx); err != nil {
+			return p, err
+		}
 		choice, err := c.earlier(ctx)
 		p.Earlier = choice.Candidate
 		return p, err

@@ -76,7 +76,7 @@ func (c *candidates) readChoice(ctx context.Context, b checkpoint.Bucket) (none 
 		}
 		return earlierChoice{Candidate: again}, nil
 	}
-	if same, err := sameLayout(before, c.full.Job); err != nil || !same {
+	if same, err := sameLayout(before.WithoutScales(), c.full.Job); err != nil || !same {
 		return none, err
 	}
 	choice := earlierChoice{Candidate: again}
@@ -95,6 +95,9 @@ func (c *candidates) readChoice(ctx context.Context, b checkpoint.Bucket) (none 
 		}
 		choice.Folded = *shape
 		again.Cuts += string(frontier.Folded)
+	}
+	if before.Spec.Model.FieldScales {
+		return choice, unscale(ctx, searched, &choice.Shape, &choice.Folded)
 	}
 	return choice, nil
 }
