@@ -64,7 +64,7 @@ func (o *Order) ShareOf(lanes []int) Share {
 	return s
 }
 
-// divide returns one of several shares that have each block once. They follow the lanes, so that a worker gets what it will train on.
+// divide returns one worker's share of the blocks. Each block is in one share, by its lanes, so that a worker gets what it will train on.
 func (o *Order) divide(share, shares int) Share {
 	s := Share{split: o.split}
 	owners := make([]int, len(o.split.units))

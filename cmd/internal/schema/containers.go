@@ -72,7 +72,7 @@ func (c *column) parse(vectors bool) *container {
 				h.size = len(entries)
 			}
 		}
-		// Whichever length turns out to be the usual one, at least so many records have another.
+		// Whichever length turns out to be the usual one, the number of records with another length is at least other.
 		if other := filled - lengths[h.size]; h.oddRecords+other > c.present/50 {
 			return &container{}
 		}

@@ -36,7 +36,7 @@ func wordOf(text string) uint64 {
 	return word
 }
 
-// slot returns that of a text, which is free if the text is new.
+// slot returns the slot of a text, which is free if the text is new.
 func (m *textCodes) slot(text string, word uint64) *textSlot {
 	for at := int(word * 0x9e3779b97f4a7c15 >> 40); ; at++ {
 		s := &m.slots[at&(len(m.slots)-1)]

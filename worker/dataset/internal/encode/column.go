@@ -49,7 +49,7 @@ func (c *Column) key(at int) shard.Key {
 	return c.Keys[at]
 }
 
-// rowsWith returns those of so many rows whose first value has a key. The result is in the memory of room, if that suffices.
+// rowsWith returns the numbers of the rows whose first value has the key. The result is in the memory of room, if that suffices.
 func (c *Column) rowsWith(room []int32, key shard.Key, rows int) []int32 {
 	if c.dict != nil && !slices.Contains(c.dict.col.Keys, key) {
 		return room[:0]
